@@ -45,6 +45,11 @@ add_library(dovetail_crdt STATIC
   json/parser.cc
   json/patch.cc
   json/read.cc
+  json/schema.cc
+  json/schema_check.cc
+  json/schema_places.cc
+  json/schema_rule.cc
+  json/schema_violation.cc
   json/tree.cc
   json/value.cc
   json/writer.cc

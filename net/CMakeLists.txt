@@ -98,6 +98,7 @@ add_library(dovetail_peer_codec STATIC
   wire/peer_codec.cc
   wire/peer_codec_decode.cc
   wire/peer_estimate.cc
+  wire/peer_forward.cc
   wire/peer_hello.cc
   wire/peer_parts.cc
   wire/peer_rolls.cc

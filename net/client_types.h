@@ -28,6 +28,7 @@
 #include "replica/request.h"
 #include "replica/retry_after.h"
 #include "replica/rights.h"
+#include "replica/schema_definition.h"
 #include "replica/shard_stats.h"
 
 namespace dovetail::net {
@@ -49,6 +50,7 @@ struct EdgeInfo {
   bool isolated = false;     // the node cannot reach a majority of the members
   replica::DefaultTtls default_ttls;
   bool has_regions = false;  // more than one
+  std::vector<replica::SchemaDefinition> schemas = {};
   friend bool operator==(const EdgeInfo&, const EdgeInfo&) = default;
 };
 
@@ -290,7 +292,7 @@ struct DeleteBucket {
 // A replica::BucketChange is a create or an update.
 using BucketRequest =
     std::variant<ListBuckets, DescribeBucket, replica::BucketChange,
-                 DeleteBucket, replica::IndexRequest>;
+                 DeleteBucket, replica::IndexRequest, replica::SchemaRequest>;
 
 // All rules, or a change of one; it is answered with all.
 struct ListRights {
@@ -312,7 +314,8 @@ struct BucketView {
 struct BucketPage {
   std::vector<BucketView> buckets;
   bool more = false;
-  std::vector<replica::IndexDefinition> indexes = {};  // for an IndexRequest
+  std::vector<replica::IndexDefinition> indexes = {};   // for an IndexRequest
+  std::vector<replica::SchemaDefinition> schemas = {};  // for a SchemaRequest
   friend bool operator==(const BucketPage&, const BucketPage&) = default;
 };
 

@@ -12,6 +12,7 @@ add_library(dovetail_replica_common STATIC
   cluster/rights_table.cc
   cluster/ring.cc
   cluster/ring_place.cc
+  cluster/schema_table.cc
   cluster/seen_stamps.cc
   cluster/restore_table.cc
   cluster/transfer_switch.cc
@@ -104,6 +105,7 @@ set(only_for_nodes
   partition/partition_state.cc
   partition/range_progress.cc
   partition/range_question.cc
+  partition/schema_guard.cc
   partition/session_shares.cc
   partition/token_shares.cc
   partition/write_times.cc
@@ -140,6 +142,7 @@ set(only_for_nodes
   requests/deferred_acks.cc
   requests/corrections.cc
   requests/digest_read.cc
+  requests/event_search.cc
   requests/expiry_check.cc
   requests/follow_page.cc
   requests/page_join.cc
@@ -181,7 +184,16 @@ set(only_for_nodes
   store/bucket_size.cc
 )
 if(NOT DOVETAIL_LIBRARIES_ONLY)
-  target_sources(dovetail_replica PRIVATE ${only_for_nodes})
+  target_sources(dovetail_replica PRIVATE ${only_for_nodes} schema_patterns.cc)
+  # A batch of its own, so that the edge's libraries do not need RE2.
+  set_source_files_properties(schema_patterns.cc PROPERTIES
+    SKIP_UNITY_BUILD_INCLUSION ON)
+  find_package(PkgConfig REQUIRED)
+  pkg_check_modules(RE2 REQUIRED re2)
+  # Not its compiler flags: they differ from those of the precompiled header.
+  target_include_directories(dovetail_replica SYSTEM PRIVATE ${RE2_INCLUDE_DIRS})
+  target_link_libraries(dovetail_replica
+    PRIVATE "$<BUILD_INTERFACE:${RE2_LINK_LIBRARIES}>")
 endif()
 batch_by_folder(dovetail_replica)
 target_link_libraries(dovetail_replica
@@ -209,6 +221,7 @@ add_library(dovetail_replica_edge STATIC
   edge/learnt_clock.cc
   edge/expiry_chains.cc
   edge/known_cluster.cc
+  edge/known_schemas.cc
   edge/undeleted_increments.cc
   edge/lifetimes.cc
   edge/local_indexes.cc

@@ -30,6 +30,8 @@ inline constexpr absl::Duration kBucketTimeoutMax = absl::Minutes(5);
 inline constexpr uint64_t kBucketTtlMsMax =
     uint64_t{365'000} * 24 * 60 * 60 * 1000;
 
+class BucketSchemas;  // schemas.h
+
 struct BucketProperties {
   Level read;                                     // R
   Level write;                                    // W
@@ -47,6 +49,8 @@ struct BucketProperties {
   // Not a setting: a node sets it for its shards while the bucket exceeds its
   // quota.
   bool over_quota = false;
+  // No setting either: from the cluster's schemas. Null if it has none.
+  std::shared_ptr<const BucketSchemas> schemas = nullptr;
   friend bool operator==(const BucketProperties&,
                          const BucketProperties&) = default;
 };

@@ -56,6 +56,7 @@ enum class Feature : uint8_t {
   kAttestations = 35,  // Attestation; the last two fields of net::SafetyReport
   kConditionIndexes = 36,  // crdt::FailedConditionOf in a Forwarded
   kSharing = 37,           // $* and $? in the rules of ClusterConfig::rights
+  kSchemas = 38,  // ClusterConfig::schemas; WriteRequest::subject in a Forward
 };
 
 enum class Activation : uint8_t {
@@ -111,6 +112,7 @@ inline constexpr FeatureRow kFeatureTable[] = {
     {Feature::kAttestations, "attestations", Activation::kPerLink},
     {Feature::kConditionIndexes, "condition-indexes", Activation::kPerLink},
     {Feature::kSharing, "sharing", Activation::kByDefault},
+    {Feature::kSchemas, "schemas", Activation::kByDefault},
 };
 
 class FeatureSet {

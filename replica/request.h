@@ -113,6 +113,15 @@ struct ExpiryCheck {
   IfExpired in_doubt = IfExpired::kRefuse;
 };
 
+// Whom a coordinator asks for the events that a write under a schema builds on,
+// if it lacks any (requests/event_search.h).
+enum class EventSearch : uint8_t {
+  kNone,
+  kSomeOwners,  // others are out of reach
+  kAllOwners,
+  kAskedAllOwners,  // and it has all that they had
+};
+
 // One operation, or several as one atomic batch on one partition.
 struct WriteRequest {
   std::vector<crdt::Operation> operations;
@@ -128,6 +137,9 @@ struct WriteRequest {
   // Of one with conditions: how often nodes have forwarded it.
   uint8_t hops = 0;
   ExpiryCheck expiry = {};  // the coordinator sets it; never sent
+  // The encoded subject of an end user. The gate sets it with `author`.
+  std::string subject = {};
+  EventSearch search = EventSearch::kNone;  // as `expiry`
 };
 
 struct ReadRequest {

@@ -101,7 +101,7 @@ list(REMOVE_ITEM replica_tests
      replica/stamp_author_test.cc replica/transfer_test.cc)
 dovetail_test(replica_tests
   SOURCES ${replica_tests}
-  LIBRARIES dovetail_test_cluster)
+  LIBRARIES dovetail_test_cluster dovetail_json_model)
 
 dovetail_test(ring_tests
   SOURCES replica/cluster_config_test.cc
@@ -210,7 +210,8 @@ target_link_libraries(dovetail_crdt_model
   PUBLIC dovetail_crdt PRIVATE dovetail_flags)
 
 find_package(nlohmann_json REQUIRED)
-add_library(dovetail_json_model STATIC crdt/json_model.cc crdt/json_world.cc)
+add_library(dovetail_json_model STATIC
+  crdt/json_model.cc crdt/json_world.cc crdt/schema_model.cc)
 target_link_libraries(dovetail_json_model
   PUBLIC dovetail_crdt nlohmann_json::nlohmann_json PRIVATE dovetail_flags)
 

@@ -65,7 +65,7 @@ for top, order in (("net", "wire tls io host peer access admin metrics rpc"),
 # Beyond ours, std and these, the two lower layers include nothing.
 THIRD_PARTY = {
     "crdt": ("absl/",),
-    "replica": ("absl/", "xxhash.h"),
+    "replica": ("absl/", "re2/", "xxhash.h"),
 }
 ROCKSDB_FILES = re.compile(
     r"(replica/store/(rocks_\w+|data_directory)|"

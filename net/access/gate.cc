@@ -257,6 +257,14 @@ absl::Status Gate::LimitLifetimes(replica::WriteRequest& write,
   return absl::OkStatus();
 }
 
+EdgeInfo Gate::VisiblePartOf(EdgeInfo info) {
+  std::erase_if(info.default_ttls,
+                [this](const auto& ttl) { return !MayUse(ttl.first); });
+  std::erase_if(info.schemas,
+                [this](const auto& schema) { return !MayUse(schema.bucket); });
+  return info;
+}
+
 bool Gate::MayUse(const std::string& bucket) {
   return free_ || Rights().MayAnywhereIn(bucket);
 }
@@ -289,6 +297,7 @@ absl::Status Gate::Pass(size_t index, ExecuteCall& call,
   auto* const write = std::get_if<replica::WriteRequest>(&operation);
   if (write == nullptr) return absl::OkStatus();
   write->author = author_;
+  if (user_) write->subject = user_->name.name;
   DOVETAIL_RETURN_IF_ERROR(LimitLifetimes(*write, known));
   DOVETAIL_ASSIGN_OR_RETURN(const bool may_read, MayRead(*write, known));
   if (!may_read) call.blind.push_back(index);
@@ -358,6 +367,20 @@ absl::StatusOr<Allowed<replica::FollowAsk>> Gate::Pass(
   return Allowed(std::move(ask));
 }
 
+absl::Status Gate::Check(const replica::SchemaRequest& request) {
+  const std::string& bucket = request.schema.bucket;
+  if (request.change == replica::SchemaChange::kNone) {
+    if (bucket.empty()) return Check(Right::kInspect, "*", "");
+    return MayUse(bucket) ? absl::OkStatus()
+                          : Check(Right::kBuckets, bucket, "");
+  }
+  DOVETAIL_RETURN_IF_ERROR(Check(Right::kBuckets, bucket, ""));
+  const bool drops = request.change == replica::SchemaChange::kDrop;
+  audit_(absl::StrCat(who_, drops ? ": drop" : ": set", " a schema of bucket ",
+                      crdt::Word(bucket)));
+  return absl::OkStatus();
+}
+
 absl::StatusOr<Allowed<BucketRequest>> Gate::Pass(BucketRequest request) {
   if (const auto* describe = std::get_if<DescribeBucket>(&request)) {
     if (!MayUse(describe->bucket)) {
@@ -372,6 +395,8 @@ absl::StatusOr<Allowed<BucketRequest>> Gate::Pass(BucketRequest request) {
       audit_(absl::StrCat(who_, drops ? ": drop " : ": create ",
                           ToString(it->index)));
     }
+  } else if (const auto* one = std::get_if<replica::SchemaRequest>(&request)) {
+    DOVETAIL_RETURN_IF_ERROR(Check(*one));
   } else if (std::holds_alternative<ListBuckets>(request)) {
     DOVETAIL_RETURN_IF_ERROR(Check(Right::kInspect, "*", ""));
   } else {

@@ -136,6 +136,7 @@ class Gate {
   absl::StatusOr<Allowed<AskInspect>> Pass(AskInspect ask);
 
   // For what is left out of an answer rather than refused; nothing is audited.
+  EdgeInfo VisiblePartOf(EdgeInfo info);
   bool MayUse(const std::string& bucket);
   bool MayList(const std::string& bucket);
   bool MayReadAll();
@@ -161,6 +162,7 @@ class Gate {
   // Keeping an object alive needs the same permission as setting its expiry.
   absl::Status LimitLifetimes(replica::WriteRequest& write,
                               const Memberships& known);
+  absl::Status Check(const replica::SchemaRequest& request);
   // For what rules cannot give.
   absl::Status CheckAdmin(absl::string_view act);
   absl::Status Refuse(absl::string_view what, absl::string_view remedy);

@@ -52,6 +52,8 @@ BucketPage PageOfBuckets(const replica::Cluster& cluster,
   for (const auto& [bucket, info] : cluster.config().buckets.All()) {
     views[bucket] = ViewOf(bucket, info);
   }
+  for (const replica::SchemaDefinition& it : cluster.config().schemas.All())
+    views[it.bucket].bucket = it.bucket;
   BucketPage page;
   auto at = request.after ? views.upper_bound(*request.after) : views.begin();
   // Names in use that are beyond a full page of them are not known here.
@@ -80,6 +82,15 @@ absl::StatusOr<BucketPage> RunBucketRequest(replica::Cluster& cluster,
     BucketPage page{.buckets = {}, .indexes = cluster.config().indexes.All()};
     std::erase_if(page.indexes, [asked](const replica::IndexDefinition& it) {
       return it.bucket != asked->index.bucket;
+    });
+    return page;
+  }
+  if (const auto* asked = std::get_if<replica::SchemaRequest>(&request)) {
+    DOVETAIL_RETURN_IF_ERROR(cluster.ChangeSchema(*asked, wall_ms, now));
+    BucketPage page{.buckets = {}, .schemas = cluster.config().schemas.All()};
+    const std::string& bucket = asked->schema.bucket;
+    std::erase_if(page.schemas, [&bucket](const replica::SchemaDefinition& it) {
+      return !bucket.empty() && it.bucket != bucket;
     });
     return page;
   }

@@ -30,9 +30,10 @@ std::shared_ptr<const EdgeInfo> EdgeInfoCache::Get(
       info_->has_regions != has_regions || info_->isolated != isolated ||
       info_->origin != cluster.config().origin ||
       info_->provisional != cluster.provisional()) {
-    info_ = std::make_shared<const EdgeInfo>(EdgeInfo{
-        name_, cluster.config().origin, cluster.provisional(), isolated,
-        has_ttls ? ttls_ : replica::DefaultTtls(), has_regions});
+    info_ = std::make_shared<const EdgeInfo>(
+        EdgeInfo{name_, cluster.config().origin, cluster.provisional(),
+                 isolated, has_ttls ? ttls_ : replica::DefaultTtls(),
+                 has_regions, cluster.config().schemas.All()});
   }
   return info_;
 }

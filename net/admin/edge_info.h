@@ -17,6 +17,7 @@ class EdgeInfoCache {
   explicit EdgeInfoCache(std::string cluster_name)
       : name_(std::move(cluster_name)) {}
 
+  // Also when schemas have changed.
   void SetBuckets(const replica::BucketDefaults& buckets);
   // Edges may now be shown other buckets.
   void OnPermissionsChanged() { info_.reset(); }

@@ -10,6 +10,7 @@
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
+#include "crdt/json/schema_violation.h"
 #include "net/io/steady_now.h"
 #include "net/rpc/read_window.h"
 
@@ -37,6 +38,11 @@ size_t ViewBytes(const crdt::View& view) {
 }
 
 void HideObserved(ClientResult& result) {
+  if (const auto violation = crdt::SchemaViolationOf(result.status())) {
+    result = crdt::SchemaViolation{std::nullopt, violation->keyword,
+                                   "the details need the permission `read`"}
+                 .ToStatus();
+  }
   if (!result.ok()) return;
   auto& reply = std::get<replica::WriteReply>(*result);
   std::fill(reply.not_observed.begin(), reply.not_observed.end(), false);

@@ -112,10 +112,7 @@ class Service final : public wire::Dovetail::Server {
     hello.own_time_ms = static_cast<uint64_t>(absl::ToUnixMillis(absl::Now()));
     if (context.getParams().getEdge() && serving_.backend.edge_info) {
       owed_->edge_info = serving_.backend.edge_info();
-      hello.edge = *owed_->edge_info;
-      std::erase_if(hello.edge->default_ttls, [this](const auto& ttl) {
-        return !gate_->MayUse(ttl.first);
-      });
+      hello.edge = gate_->VisiblePartOf(*owed_->edge_info);
     }
     EncodeHello(hello, context.getResults());
     // Writes that wait for a lookup belong to the previous session.

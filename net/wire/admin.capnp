@@ -374,6 +374,10 @@ struct BucketRequest {
     listIndexes @5 :Data;
     createIndex @6 :Index;
     dropIndex @7 :Index;
+    # These are answered with all schemas of the bucket.
+    listSchemas @8 :Data;  # empty: of all buckets
+    setSchema @9 :Schema;
+    dropSchema @10 :Schema;  # without `text`
   }
 }
 
@@ -382,6 +386,12 @@ struct Index {
   field @1 :Data;  # a JSON Pointer
   perTag @2 :Bool;
   descending @3 :Bool;
+}
+
+struct Schema {
+  bucket @0 :Data;
+  prefix @1 :Data;  # of keys, after the {tag} if they begin with one
+  text @2 :Data;  # JSON Schema
 }
 
 struct BucketList {
@@ -428,6 +438,7 @@ struct BucketPage {
   buckets @0 :List(BucketView);
   more @1 :Bool;
   indexes @2 :List(Index);
+  schemas @3 :List(Schema);
 }
 
 struct BucketView {

@@ -9,6 +9,7 @@
 #include "net/wire/client_codec.h"
 #include "net/wire/guarded.h"
 #include "net/wire/index_codec.h"
+#include "net/wire/schema_codec.h"
 #include "net/wire/wire_data.h"
 
 namespace dovetail::net {
@@ -17,6 +18,7 @@ namespace {
 using replica::BucketChange;
 using replica::BucketProperty;
 using replica::IndexChange;
+using replica::SchemaChange;
 
 absl::StatusOr<std::string> DecodeName(capnp::Data::Reader in) {
   if (in.size() > crdt::kBucketBytesMax) {
@@ -135,6 +137,17 @@ absl::StatusOr<BucketView> DecodeView(wire::BucketView::Reader in) {
   return view;
 }
 
+absl::StatusOr<BucketRequest> DecodeSchemaRequest(
+    SchemaChange change, replica::SchemaDefinition schema) {
+  if (change != SchemaChange::kNone || !schema.bucket.empty())
+    DOVETAIL_RETURN_IF_ERROR(DecodeName(AsData(schema.bucket)).status());
+  if (schema.prefix.size() > replica::kSchemaPrefixBytesMax) {
+    return absl::ResourceExhaustedError(
+        "the prefix of the schema is too long (kSchemaPrefixBytesMax)");
+  }
+  return replica::SchemaRequest{change, std::move(schema)};
+}
+
 }  // namespace
 
 void EncodeBucketRequest(const BucketRequest& request,
@@ -156,6 +169,12 @@ void EncodeBucketRequest(const BucketRequest& request,
     EncodeIndex(it->index, it->change == IndexChange::kCreate
                                ? out.initCreateIndex()
                                : out.initDropIndex());
+  } else if (const auto* one = std::get_if<replica::SchemaRequest>(&request)) {
+    if (one->change == SchemaChange::kNone)
+      return out.setListSchemas(AsData(one->schema.bucket));
+    EncodeSchema(one->schema, one->change == SchemaChange::kSet
+                                  ? out.initSetSchema()
+                                  : out.initDropSchema());
   } else {
     const auto& gone = std::get<DeleteBucket>(request);
     auto to = out.initDelete();
@@ -208,6 +227,15 @@ absl::StatusOr<BucketRequest> DecodeBucketRequest(
         DOVETAIL_ASSIGN_OR_RETURN(auto index, DecodeIndex(in.getDropIndex()));
         return replica::IndexRequest{IndexChange::kDrop, std::move(index)};
       }
+      case wire::BucketRequest::LIST_SCHEMAS:
+        return DecodeSchemaRequest(SchemaChange::kNone,
+                                   {AsString(in.getListSchemas())});
+      case wire::BucketRequest::SET_SCHEMA:
+        return DecodeSchemaRequest(SchemaChange::kSet,
+                                   DecodeSchema(in.getSetSchema()));
+      case wire::BucketRequest::DROP_SCHEMA:
+        return DecodeSchemaRequest(SchemaChange::kDrop,
+                                   DecodeSchema(in.getDropSchema()));
     }
     return absl::InvalidArgumentError("unknown bucket request");
   });
@@ -235,6 +263,9 @@ void EncodeBucketReply(const absl::StatusOr<BucketPage>& reply,
     buckets[i].setChangedAt(replica::Index(view.changed_at));
   }
   page.setMore(reply->more || fits < reply->buckets.size());
+  if (!reply->schemas.empty())
+    EncodeSchemas(reply->schemas,
+                  page.initSchemas(Size(reply->schemas.size())));
   if (reply->indexes.empty()) return;
   auto indexes = page.initIndexes(Size(reply->indexes.size()));
   for (unsigned i = 0; i < indexes.size(); ++i)
@@ -253,6 +284,7 @@ absl::StatusOr<BucketPage> DecodeBucketReply(wire::BucketReply::Reader in) {
       page.buckets.push_back(std::move(view));
     }
     page.more = in.getPage().getMore();
+    page.schemas = DecodeSchemas(in.getPage().getSchemas());
     for (const auto item : in.getPage().getIndexes()) {
       DOVETAIL_ASSIGN_OR_RETURN(page.indexes.emplace_back(), DecodeIndex(item));
     }

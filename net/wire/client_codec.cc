@@ -17,6 +17,7 @@
 #include "net/wire/index_codec.h"
 #include "net/wire/json_codec.h"
 #include "net/wire/offline_codec.h"
+#include "net/wire/schema_codec.h"
 #include "net/wire/wire_data.h"
 
 namespace dovetail::net {
@@ -460,6 +461,8 @@ void EncodeHello(const Hello& hello, wire::HelloReply::Builder out) {
   edge.setProvisional(hello.edge->provisional);
   edge.setIsolated(hello.edge->isolated);
   edge.setHasRegions(hello.edge->has_regions);
+  if (const auto& schemas = hello.edge->schemas; !schemas.empty())
+    EncodeSchemas(schemas, edge.initSchemas(Size(schemas.size())));
   auto ttls = edge.initDefaultTtls(Size(hello.edge->default_ttls.size()));
   for (unsigned i = 0; const auto& [bucket, ms] : hello.edge->default_ttls) {
     ttls[i].setBucket(AsData(bucket));

@@ -8,6 +8,7 @@
 #include "crdt/check.h"
 #include "net/wire/client_codec.h"
 #include "net/wire/guarded.h"
+#include "net/wire/schema_codec.h"
 
 namespace dovetail::net {
 namespace {
@@ -59,6 +60,7 @@ absl::StatusOr<Hello> DecodeHello(wire::HelloReply::Reader in) {
     edge.provisional = given.getProvisional();
     edge.isolated = given.getIsolated();
     edge.has_regions = given.getHasRegions();
+    edge.schemas = DecodeSchemas(given.getSchemas());
     for (const auto ttl : given.getDefaultTtls()) {
       edge.default_ttls[AsString(ttl.getBucket())] = ttl.getMs();
     }

@@ -126,6 +126,7 @@ struct EdgeInfo {
   # Of the buckets in which the client has any permission.
   defaultTtls @4 :List(DefaultTtl);
   hasRegions @5 :Bool;  # the ring has more than one
+  schemas @6 :List(Admin.Schema);  # of the same buckets as defaultTtls
 
   struct DefaultTtl {
     bucket @0 :Data;

@@ -251,6 +251,7 @@ struct PeerMessage {
       request @50 :Client.ExecuteRequest;  # of one operation
       author @117 :UInt64;  # of a write (replica/ids.h)
       hops @141 :UInt8;  # of one with conditions, this one included
+      subject @145 :Data;  # of an end user's write; only with `schemas`
     }
     forwarded :group {
       ticket @51 :ReadTicket;

@@ -367,6 +367,7 @@ struct BodyEncoder {
     if (const auto* write = std::get_if<replica::WriteRequest>(&m.body)) {
       body.setAuthor(static_cast<uint64_t>(write->author));
       body.setHops(write->hops);
+      if (!write->subject.empty()) body.setSubject(AsData(write->subject));
     }
     const ClientOperation operation = std::visit(
         [](const auto& request) { return ClientOperation(request); }, m.body);

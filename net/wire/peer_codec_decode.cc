@@ -26,6 +26,7 @@
 #include "net/wire/index_codec.h"
 #include "net/wire/peer.capnp.h"
 #include "net/wire/peer_codec.h"
+#include "net/wire/peer_forward.h"
 #include "net/wire/peer_hello.h"
 #include "net/wire/peer_parts.h"
 #include "net/wire/peer_rolls.h"
@@ -407,41 +408,6 @@ absl::StatusOr<replica::CoverAnswer> DecodeCoverAnswer(
   answer.missing = in.getMissing();
   DOVETAIL_ASSIGN_OR_RETURN(answer.process, DecodeActor(in.getProcess()));
   return answer;
-}
-
-absl::StatusOr<replica::Forward> DecodeForward(
-    peer_wire::PeerMessage::Forward::Reader in) {
-  replica::Forward forward;
-  DOVETAIL_ASSIGN_OR_RETURN(forward.ticket, DecodeTicket(in.getTicket()));
-  forward.number = in.getNumber();
-  DOVETAIL_ASSIGN_OR_RETURN(forward.receiver, DecodeActor(in.getReceiver()));
-  DOVETAIL_ASSIGN_OR_RETURN(ExecuteCall call, DecodeExecute(in.getRequest()));
-  if (forward.number == 0 || call.operations.size() != 1) {
-    return Malformed(
-        "forwarded request must have a nonzero number and exactly one "
-        "operation");
-  }
-  DOVETAIL_ASSIGN_OR_RETURN(ClientOperation operation,
-                            std::move(call.operations.front()));
-  if (auto* write = std::get_if<replica::WriteRequest>(&operation)) {
-    write->author = replica::AuthorId{in.getAuthor()};
-    write->hops = in.getHops();
-  }
-  forward.options = call.options;
-  forward.body = std::move(operation);
-  return forward;
-}
-
-absl::StatusOr<replica::Forwarded> DecodeForwarded(
-    peer_wire::PeerMessage::Forwarded::Reader in) {
-  replica::Forwarded forwarded;
-  DOVETAIL_ASSIGN_OR_RETURN(forwarded.ticket, DecodeTicket(in.getTicket()));
-  DOVETAIL_ASSIGN_OR_RETURN(std::vector<ClientResult> results,
-                            DecodeResults(in.getReply()));
-  if (results.size() != 1)
-    return Malformed("forwarded reply must have exactly one result");
-  forwarded.reply = std::move(results.front());
-  return forwarded;
 }
 
 absl::StatusOr<decltype(Message::body)> DecodeBody(

@@ -61,7 +61,7 @@ bool IsUnconfigured(const Applicant& node) {
                          : node.founder;
   return fresh && config.epoch() == 1 && config.staged.empty() &&
          config.buckets.unused() && config.rights.unused() &&
-         config.indexes.unused();
+         config.indexes.unused() && config.schemas.unused();
 }
 
 bool ShouldAdopt(const Applicant& node, const Applicant& other) {

@@ -7,8 +7,10 @@
 #include "absl/strings/str_join.h"
 #include "crdt/check.h"
 #include "crdt/hooks.h"
+#include "crdt/json/schema.h"
 #include "crdt/text.h"
 #include "replica/hash.h"
+#include "replica/schema_patterns.h"
 
 namespace dovetail::replica {
 namespace {
@@ -534,6 +536,23 @@ absl::Status Cluster::ChangeIndex(const IndexRequest& request, uint64_t wall_ms,
   return absl::OkStatus();
 }
 
+absl::Status Cluster::ChangeSchema(const SchemaRequest& request,
+                                   uint64_t wall_ms, absl::Duration now) {
+  if (request.change == SchemaChange::kNone) return absl::OkStatus();
+  if (!told_features_.Has(Feature::kSchemas)) return NotEnabledYet("schemas");
+  SchemaTable& table = config_.schemas;
+  if (request.change == SchemaChange::kDrop) {
+    DOVETAIL_RETURN_IF_ERROR(table.Drop(request.schema));
+  } else {
+    DOVETAIL_RETURN_IF_ERROR(
+        crdt::JsonSchema::Parse(request.schema.text, CompileWithRe2).status());
+    DOVETAIL_RETURN_IF_ERROR(
+        table.Set(AuthorFor(table.seen()).id, wall_ms, request.schema));
+  }
+  OnChanged(/*new_ring=*/false, std::nullopt, now);
+  return absl::OkStatus();
+}
+
 absl::Status Cluster::ChangeRights(const RightsChange& change, uint64_t wall_ms,
                                    absl::Duration now) {
   if (IsAboutUsers(change.place) && !told_features_.Has(Feature::kUsers))
@@ -555,6 +574,8 @@ void Cluster::Restore(const ClusterConfig& backup, absl::Duration now) {
   if (told_features_.Has(Feature::kQueries) &&
       std::ranges::all_of(backup.indexes.All(), is_enabled))
     config_.indexes.Merge(backup.indexes);
+  if (told_features_.Has(Feature::kSchemas))
+    config_.schemas.Merge(backup.schemas);
   if (config_.origin && backup.origin &&
       !Overlap(config_.origin->ids, backup.origin->ids)) {
     AddOriginIds(config_.origin->restored, backup.origin->ids);

@@ -187,6 +187,10 @@ class Cluster {
   // Errors: of IndexTable; FailedPrecondition without kQueries.
   absl::Status ChangeIndex(const IndexRequest& request, uint64_t wall_ms,
                            absl::Duration now);
+  // Errors: of JsonSchema::Parse and SchemaTable; FailedPrecondition before
+  // Feature::kSchemas.
+  absl::Status ChangeSchema(const SchemaRequest& request, uint64_t wall_ms,
+                            absl::Duration now);
 
   // Errors: of RightsTable::Change; nothing has changed.
   absl::Status ChangeRights(const RightsChange& change, uint64_t wall_ms,

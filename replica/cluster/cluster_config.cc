@@ -272,6 +272,7 @@ ConfigMerge Merge(ClusterConfig& mine, const ClusterConfig& theirs) {
   merge(mine.staged, theirs.staged);
   merge(mine.rights, theirs.rights);
   merge(mine.indexes, theirs.indexes);
+  merge(mine.schemas, theirs.schemas);
   merge(mine.restores, theirs.restores);
   merge(mine.autopilot, theirs.autopilot);
   const BucketTable buckets = mine.buckets;
@@ -322,6 +323,7 @@ std::string EncodeClusterConfig(const ClusterConfig& config) {
   if (config.features.Has(Feature::kVotes)) AppendVoting(out, config);
   if (config.features.Has(Feature::kQueries)) config.indexes.AppendTo(out);
   if (config.features.Has(Feature::kWriteTimes)) config.restores.AppendTo(out);
+  if (config.features.Has(Feature::kSchemas)) config.schemas.AppendTo(out);
   AppendStaged(out, config.staged);
   // What is not used is left out: so nodes of earlier releases, which refuse
   // what they do not know, understand it until it is.
@@ -369,6 +371,8 @@ absl::StatusOr<ClusterConfig> DecodeClusterConfig(absl::string_view bytes) {
     config.indexes = IndexTable::ReadFrom(in);
   if (config.features.Has(Feature::kWriteTimes))
     config.restores = RestoreTable::ReadFrom(in);
+  if (config.features.Has(Feature::kSchemas))
+    config.schemas = SchemaTable::ReadFrom(in);
   config.staged = ReadStaged(in);
   if (in.ok() && in.remaining() > 0) {
     config.buckets = ReadBuckets(in);

@@ -42,6 +42,7 @@
 #include "replica/cluster/restore_table.h"
 #include "replica/cluster/rights_table.h"
 #include "replica/cluster/ring.h"
+#include "replica/cluster/schema_table.h"
 #include "replica/cluster/seen_stamps.h"
 #include "replica/cluster/stamp.h"
 #include "replica/cluster/transfer_switch.h"
@@ -154,6 +155,7 @@ struct ClusterConfig {
   bool ring_settled = false;
   IndexTable indexes = {};     // unused without Feature::kQueries
   RestoreTable restores = {};  // unused without Feature::kWriteTimes
+  SchemaTable schemas = {};    // unused without Feature::kSchemas
 
   uint64_t epoch() const { return ring.has_value() ? ring->epoch() : 0; }
   friend bool operator==(const ClusterConfig&, const ClusterConfig&) = default;

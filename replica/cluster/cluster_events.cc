@@ -2,6 +2,9 @@
 
 #include <utility>
 
+#include "replica/schema_patterns.h"
+#include "replica/schemas.h"
+
 namespace dovetail::replica {
 
 void SettingsNotifier::Notify(const ClusterConfig& config,
@@ -9,6 +12,14 @@ void SettingsNotifier::Notify(const ClusterConfig& config,
   BucketDefaults buckets;
   for (const auto& [bucket, info] : config.buckets.All())
     buckets.emplace(bucket, PropertiesOf(info.settings));
+  if (auto all = config.schemas.All(); all != schema_definitions_) {
+    schemas_.clear();
+    for (auto& [bucket, schemas] : CompileSchemas(all, CompileWithRe2))
+      schemas_[bucket] = std::make_shared<BucketSchemas>(std::move(schemas));
+    schema_definitions_ = std::move(all);
+  }
+  for (const auto& [bucket, schemas] : schemas_)
+    buckets[bucket].schemas = schemas;
   if (buckets != *buckets_) {
     buckets_ = std::make_shared<const BucketDefaults>(std::move(buckets));
     events.emplace_back(ClusterEvent::NewBuckets{buckets_});

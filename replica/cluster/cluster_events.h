@@ -2,6 +2,7 @@
 #ifndef DOVETAIL_REPLICA_CLUSTER_CLUSTER_EVENTS_H_
 #define DOVETAIL_REPLICA_CLUSTER_CLUSTER_EVENTS_H_
 
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -92,6 +93,9 @@ class SettingsNotifier {
  private:
   std::shared_ptr<const BucketDefaults> buckets_ =
       std::make_shared<const BucketDefaults>();
+  // Compiled once for each change.
+  std::vector<SchemaDefinition> schema_definitions_;
+  std::map<std::string, std::shared_ptr<const BucketSchemas>> schemas_;
   std::optional<std::vector<IndexDefinition>> indexes_;
   std::vector<RightsRule> rights_;
   bool paused_ = false;

@@ -11,6 +11,7 @@
 #include "crdt/wide_leaf.h"
 #include "replica/conditions/intent.h"
 #include "replica/partition/documents.h"
+#include "replica/partition/schema_guard.h"
 #include "replica/partition/write_times.h"
 
 namespace dovetail::replica {
@@ -213,6 +214,9 @@ absl::Status BatchPlanner::CheckRoom(const WriteRequest& write,
         partition_.CheckContextRoom(write.author, events.actor));
   DOVETAIL_RETURN_IF_ERROR(CheckDocumentValues(delta, *clock_.buckets));
   DOVETAIL_RETURN_IF_ERROR(partition_.CheckOnce(delta));
+  const SchemaContext schemas{clock_.buckets, write.subject, write.search};
+  DOVETAIL_RETURN_IF_ERROR(
+      SchemaGuard(partition_, schemas, write.author).Check(delta));
   DOVETAIL_RETURN_IF_ERROR(
       partition_.FindLostEntries(delta, LostEdits::kRefuse).status());
   DOVETAIL_RETURN_IF_ERROR(

@@ -88,6 +88,7 @@ absl::Status Mirror::Open() {
     return absl::DataLossError("the stored partition count is corrupt");
   }
   DOVETAIL_ASSIGN_OR_RETURN(cluster_, KnownCluster::Load(storage_));
+  DOVETAIL_RETURN_IF_ERROR(schemas_.Open());
   DOVETAIL_RETURN_IF_ERROR(indexes_.Open());
   DOVETAIL_RETURN_IF_ERROR(subscriptions_.Open());
   pending_.set_saves(!subscriptions_.all().empty());
@@ -322,9 +323,14 @@ absl::StatusOr<crdt::SessionDelta> Mirror::Build(
       DOVETAIL_RETURN_IF_ERROR(own.Carry(one, rows_.objects()));
     }
   }
+  const bool is_purge = IsPurge(made.operations);
   DOVETAIL_RETURN_IF_ERROR(QualifyPatchError(
       made.operations, crdt::ResolvePatches(made.operations, made.id,
                                             rows_.objects(), increments)));
+  if (is_purge) {
+    DOVETAIL_RETURN_IF_ERROR(
+        schemas_.Spare(made.operations[0], rows_.objects()));
+  }
   const auto build = [&made] {
     return crdt::BuildSessionDelta(
         made.operations, made.id,
@@ -343,6 +349,7 @@ absl::StatusOr<crdt::SessionDelta> Mirror::Build(
 }
 
 absl::Status Mirror::Apply(const crdt::Delta& delta, OwnEntries& own) {
+  DOVETAIL_RETURN_IF_ERROR(schemas_.Check(delta, rows_.objects()));
   for (const crdt::DeltaLeaf& leaf : delta.leaves) {
     const crdt::Type type =
         crdt::LeafTypeOf(leaf.object.type, leaf.path.bytes());

@@ -29,6 +29,7 @@
 #include "crdt/delta.h"
 #include "crdt/last_word.h"
 #include "replica/edge/known_cluster.h"
+#include "replica/edge/known_schemas.h"
 #include "replica/edge/local_indexes.h"
 #include "replica/edge/lost_edits.h"
 #include "replica/edge/mirror_rows.h"
@@ -128,6 +129,7 @@ class Mirror {
 
   // The caller saves what it changes.
   KnownCluster& cluster() { return cluster_; }
+  KnownSchemas& schemas() { return schemas_; }
   PendingLog& pending() { return pending_; }
   LostEditLog& lost_edits() { return lost_edits_; }
   Subscriptions& subscriptions() { return subscriptions_; }
@@ -173,6 +175,7 @@ class Mirror {
   PendingLog pending_;
   LostEditLog lost_edits_{storage_, pending_};
   KnownCluster cluster_;
+  KnownSchemas schemas_{storage_};
   std::string swept_until_;  // a key of the expiry index
   crdt::Path swept_leaves_;  // of the next object there
   uint32_t partitions_ = 0;

@@ -6,6 +6,7 @@
 
 #include "crdt/json/collect.h"
 #include "crdt/json/edit.h"
+#include "crdt/json/schema_violation.h"
 #include "replica/edge/overlay.h"
 #include "replica/hash.h"
 #include "replica/store/keys.h"
@@ -59,6 +60,8 @@ void Refusals::Add(const PendingWrite& write) {
   for (const crdt::DeltaLeaf& leaf : LeavesOf(write)) {
     const auto name = NameOfLeaf(leaf);
     if (CarriesTotal(leaf)) totals_.insert(name);
+    if (crdt::IsDocument(leaf) && crdt::SchemaViolationOf(write.refusal))
+      under_schema_.insert(name.second);
     for (const crdt::Leaf::Entry& entry : leaf.store.entries()) {
       if (absl::IsResourceExhausted(write.refusal))
         over_limit_.emplace(name.second, entry.first);
@@ -87,12 +90,21 @@ bool Refusals::NeedsEntryOfOne(const PendingWrite& write) const {
          });
 }
 
+bool Refusals::ReplacesInvalidEntry(const PendingWrite& write) const {
+  return !under_schema_.empty() &&
+         std::ranges::any_of(LeavesOf(write), [this](const auto& leaf) {
+           return under_schema_.contains(NameOfLeaf(leaf).second) &&
+                  HasAny(in_documents_, leaf, leaf.superseded);
+         });
+}
+
 bool Refusals::IsBuiltOnBy(const PendingWrite& write) const {
-  return CarriesTotalOfOne(write) || NeedsEntryOfOne(write);
+  return CarriesTotalOfOne(write) || ReplacesInvalidEntry(write) ||
+         NeedsEntryOfOne(write);
 }
 
 bool Refusals::Blocks(const PendingWrite& write) const {
-  return CarriesTotalOfOne(write) ||
+  return CarriesTotalOfOne(write) || ReplacesInvalidEntry(write) ||
          (NeedsEntryOfOne(write) && !IsRemedy(write));
 }
 

@@ -27,6 +27,7 @@ class Refusals {
 
  private:
   bool CarriesTotalOfOne(const PendingWrite& write) const;
+  bool ReplacesInvalidEntry(const PendingWrite& write) const;
   bool NeedsEntryOfOne(const PendingWrite& write) const;
 
   absl::btree_set<std::pair<uint64_t, uint64_t>> totals_;  // hashes of leaves
@@ -35,6 +36,9 @@ class Refusals {
   Entries over_limit_;
   Entries in_documents_;
   Entries increments_;  // of those
+  // Where a schema has refused a write. A node then refuses whatever names its
+  // entries, also to replace them.
+  absl::btree_set<uint64_t> under_schema_;
 };
 
 }  // namespace dovetail::replica

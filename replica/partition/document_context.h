@@ -38,9 +38,10 @@ class DocumentContext {
       const crdt::Leaf& held, const crdt::DotRun& events,
       const crdt::DeltaLeaf& change) const;
 
- private:
+  // If so, and the row lacks it, it has been removed.
   absl::StatusOr<bool> Knows(crdt::Dot dot) const;
 
+ private:
   const FoldedContext& context_;
   FoldTable& folds_;
   const RangeProgress& progress_;

@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "absl/strings/string_view.h"
 #include "absl/types/span.h"
 #include "crdt/dot.h"
 #include "crdt/path.h"
@@ -16,6 +17,15 @@
 #include "replica/request.h"
 
 namespace dovetail::replica {
+
+// What a mutation needs to be checked against schemas (schema_guard.h).
+struct SchemaContext {
+  const BucketDefaults* buckets = nullptr;  // null: it is not checked
+  absl::string_view subject = {};           // both as in WriteRequest
+  EventSearch search = EventSearch::kNone;
+  // It only removes, and leaves what a schema protects instead of failing.
+  bool spares = false;
+};
 
 // By what time objects have expired (crdt/expiry.h) for a mutation, and how
 // long those live that it begins.
@@ -43,6 +53,7 @@ struct ExpiryClock {
   // Where the last part of a large expired object ended that the same mutation
   // removed (MutateOutcome): a hint.
   crdt::Path expired_after = {};
+  SchemaContext schemas = {};
 
   void Adopt(const ExpiryCheck& check) {
     if (check.now_ms != 0) now_ms = check.now_ms;

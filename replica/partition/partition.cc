@@ -15,6 +15,7 @@
 #include "replica/partition/documents.h"
 #include "replica/partition/entry_rows.h"
 #include "replica/partition/persisted.h"
+#include "replica/partition/schema_guard.h"
 #include "replica/partition/write_times.h"
 #include "replica/store/keys.h"
 #include "replica/store/log_entry.h"
@@ -422,6 +423,8 @@ absl::StatusOr<MutateOutcome> Partition::ApplyMinted(
     absl::Span<const crdt::Operation> operations,
     std::optional<crdt::Delta> delta, MutateOutcome outcome,
     const ExpiryClock& clock, AuthorId author) {
+  DOVETAIL_RETURN_IF_ERROR(
+      SchemaGuard(*this, clock.schemas, author).Check(operations, delta));
   if (!delta) return outcome;
   DOVETAIL_RETURN_IF_ERROR(StampWrites(operations, *delta, clock));
   std::string encoded = delta->Encode();

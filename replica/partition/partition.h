@@ -227,6 +227,7 @@ class Partition {
  private:
   // It builds and checks deltas as the mutations above do, but applies none.
   friend class BatchPlanner;
+  friend class SchemaGuard;  // for DocumentAt
 
   // What has to happen to those objects of `operations` that have expired.
   struct Expired {

@@ -12,6 +12,7 @@
 #include "crdt/limits.h"
 #include "crdt/siblings.h"
 #include "replica/partition/partition.h"
+#include "replica/partition/schema_guard.h"
 
 namespace dovetail::replica {
 namespace {
@@ -77,6 +78,8 @@ absl::StatusOr<MutateOutcome> Partition::MutateOnce(
         FindLostEntries(*built.delta, LostEdits::kReport));
   } else {
     DOVETAIL_RETURN_IF_ERROR(CheckOnce(*built.delta));
+    DOVETAIL_RETURN_IF_ERROR(
+        SchemaGuard(*this, clock.schemas, author).Check(*built.delta));
     const absl::Status room = CheckTokenRoom(operations, *built.delta, author);
     DOVETAIL_RETURN_IF_ERROR(lost == LostEdits::kReport ? AsRefusal(room)
                                                         : room);

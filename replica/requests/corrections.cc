@@ -21,7 +21,7 @@ absl::Status Corrections::Apply(absl::Span<const crdt::Operation> operations,
     DOVETAIL_ASSIGN_OR_RETURN(
         outcome,
         partition_.Mutate(operations, outcome.resume_after, SameTimestamp,
-                          {.times_ahead = true}, author));
+                          {.times_ahead = true, .schemas = schemas_}, author));
     if (outcome.minted) Add(*std::move(outcome.minted));
   } while (outcome.more);
   return absl::OkStatus();

@@ -19,7 +19,10 @@ namespace dovetail::replica {
 class Corrections {
  public:
   // `partition` must outlive it.
-  explicit Corrections(Partition& partition) : partition_(partition) {}
+  Corrections(Partition& partition, const SchemaContext& schemas)
+      : partition_(partition), schemas_(schemas) {
+    schemas_.spares = true;
+  }
 
   absl::Status Apply(absl::Span<const crdt::Operation> operations,
                      AuthorId author = AuthorId::kTrusted);
@@ -37,6 +40,7 @@ class Corrections {
   void Add(MutateOutcome::Minted minted);
 
   Partition& partition_;
+  SchemaContext schemas_;
   std::vector<std::string> deltas_;
 };
 

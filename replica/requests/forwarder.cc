@@ -2,11 +2,13 @@
 
 #include <algorithm>
 #include <tuple>
+#include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "crdt/check.h"
 #include "crdt/condition.h"
 #include "crdt/hooks.h"
+#include "replica/hash.h"
 #include "replica/maybe.h"
 #include "replica/requests/replica_set.h"
 
@@ -71,6 +73,36 @@ bool Forwarder::RelievesFullDisk(NodeId owner,
           core_.placement.RegionOf(owner) == core_.Region());
 }
 
+bool Forwarder::HasSchemas() {
+  if (std::exchange(buckets_, core_.buckets) != core_.buckets) {
+    has_schemas_ = std::ranges::any_of(*buckets_, [](const auto& bucket) {
+      return bucket.second.schemas != nullptr;
+    });
+  }
+  return has_schemas_;
+}
+
+// By rendezvous hashing, so that a failure moves only that owner's sessions.
+std::optional<NodeId> Forwarder::OwnerOfSession(PartitionId partition,
+                                                const RequestOptions& options,
+                                                crdt::ActorId session) const {
+  const auto rank = [&](NodeId node) {
+    return std::tuple(
+        !core_.IsProbablyWhole(node, partition),
+        IsLocal(options.write) &&
+            core_.placement.RegionOf(node) != core_.Region(),
+        core_.disk.AdmittedAt(node),
+        HashBytes(absl::StrCat(crdt::ActorBits(session), " ", Index(node)))
+            .low);
+  };
+  std::optional<NodeId> picked;
+  for (const NodeId owner : core_.placement.Owners(partition)) {
+    if (owner != core_.identity.self && !core_.IsUp(owner)) continue;
+    if (!picked || rank(owner) < rank(*picked)) picked = owner;
+  }
+  return picked;
+}
+
 bool Forwarder::Start(ClientRequest& request, PartitionId partition, Now now) {
   DOVETAIL_CHECK((static_cast<uint64_t>(request.id) & kForwardedBit) == 0 ||
                  request.options.forwarded);
@@ -78,6 +110,16 @@ bool Forwarder::Start(ClientRequest& request, PartitionId partition, Now now) {
   const bool complete =
       mine && core_.StandingOf(partition) != Standing::kPartial;
   auto* const write = std::get_if<WriteRequest>(&request.body);
+  // Two coordinators could each accept another write under one operation ID,
+  // and the mixture of both need not fit a schema.
+  if (write != nullptr && write->id && IsUser(write->author) &&
+      !request.options.forwarded && HasSchemas()) {
+    const std::optional<NodeId> owner =
+        OwnerOfSession(partition, request.options, write->id->first.actor);
+    if (!owner || owner == core_.identity.self) return false;
+    SendTo(*owner, std::move(request), partition, now);
+    return true;
+  }
   if (StaysHere(request) || request.options.forwarded ||
       (complete && !(core_.disk.is_short() && write != nullptr))) {
     return false;
@@ -157,8 +199,12 @@ void Forwarder::Send(uint64_t sequence, Job& job, Now now) {
   forward.options.timeout = std::max(absl::Milliseconds(1), left - lead);
   if (const auto* write = std::get_if<WriteRequest>(&job.request.body)) {
     auto& sent = forward.body.emplace<WriteRequest>(*write);
-    if (!core_.Supports(job.owner, Feature::kWriteAuthors))
+    // An end user must never count as trusted. Every release that admits them
+    // knows authors.
+    if (!IsUser(sent.author) &&
+        !core_.Supports(job.owner, Feature::kWriteAuthors))
       sent.author = AuthorId::kTrusted;
+    if (!core_.features.Has(Feature::kSchemas)) sent.subject.clear();
   } else {
     auto& sent = forward.body.emplace<ReadRequest>(
         std::get<ReadRequest>(job.request.body));

@@ -81,6 +81,10 @@ class Forwarder final : public ShardPart {
 
   std::optional<NodeId> PickOwner(PartitionId partition,
                                   const ClientRequest& request) const;
+  std::optional<NodeId> OwnerOfSession(PartitionId partition,
+                                       const RequestOptions& options,
+                                       crdt::ActorId session) const;
+  bool HasSchemas();
   bool RelievesFullDisk(NodeId owner, const RequestOptions& options) const;
   absl::Duration ResendAfter(const Job& job) const;
   // To the process that its owner is now.
@@ -91,6 +95,8 @@ class Forwarder final : public ShardPart {
 
   ShardCore& core_;
   const Coordinate coordinate_;
+  std::shared_ptr<const BucketDefaults> buckets_;  // last seen
+  bool has_schemas_ = false;                       // any of those
   Jobs jobs_;
   Alarms<uint64_t> alarms_;
   uint64_t next_sequence_ = 1;

@@ -30,7 +30,7 @@ class OfflineWrite {
         partition_(partition),
         clock_(clock),
         upload_(upload),
-        corrections_(partition) {}
+        corrections_(partition, clock.schemas) {}
 
   // As Partition::MutateOnce. Call it once.
   absl::StatusOr<MutateOutcome> Run(

@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "crdt/condition.h"
 #include "crdt/hooks.h"
+#include "replica/requests/event_search.h"
 #include "replica/requests/expiry_check.h"
 #include "replica/requests/replica_set.h"
 #include "replica/retry_after.h"
@@ -39,12 +40,18 @@ std::vector<const crdt::Operation*> RemovalsIn(const ClientRequest& request) {
   for (const crdt::Operation& one : write->operations) {
     const bool first = previous == nullptr || *previous != one.object;
     if (crdt::IsPatchOrEdit(one.verb) || crdt::IsCondition(one.verb) ||
-        (!write->id && ActsOnWhatIsHeld(one, first))) {
+        (!write->id && ActsOnWhatIsHeld(one, first)) ||
+        (write->search != EventSearch::kNone && one.observed)) {
       removals.push_back(&one);
     }
     previous = &one.object;
   }
   return removals;
+}
+
+EventSearch SearchOf(const ClientRequest& request) {
+  const auto* const write = std::get_if<WriteRequest>(&request.body);
+  return write == nullptr ? EventSearch::kNone : write->search;
 }
 
 bool IsConditional(const ClientRequest& request) {
@@ -87,8 +94,15 @@ uint32_t ReplicasRead(const ShardCore& core, PartitionId partition,
 }
 
 RequestOptions OptionsOfRemovalRead(const ClientRequest& request) {
-  if (NeedsMajority(request)) return WithMajorityRead(request.options);
   RequestOptions options = request.options;
+  if (SearchOf(request) == EventSearch::kAllOwners) {
+    options = WithMajorityRead(options);
+    options.read = Level::All();
+    return options;
+  }
+  if (NeedsMajority(request)) return WithMajorityRead(options);
+  if (SearchOf(request) == EventSearch::kSomeOwners)
+    options.read = Level::Quorum();
   // A write that stays in its region does not leave it for a default R.
   const bool local = options.write == Level::LocalOne() ||
                      options.write == Level::LocalQuorum();
@@ -229,11 +243,27 @@ RequestOptions RemovalWait::OptionsOfRead(const Held& held) const {
   return asks_more ? options : majority;
 }
 
+void RemovalWait::ChooseSearch(ClientRequest& request,
+                               PartitionId partition) const {
+  auto* const write = std::get_if<WriteRequest>(&request.body);
+  if (write == nullptr) return;
+  write->search = SearchFor(core_, partition, *write);
+  // It most likely builds on the writes that it queues behind.
+  if (write->search != EventSearch::kNone && IsQueued(QueuesOf(request)))
+    write->search = EventSearch::kNone;
+}
+
+bool RemovalWait::IsQueued(const std::set<Queue>& queues) const {
+  return std::ranges::any_of(
+      queues, [this](const Queue& it) { return queues_.contains(it); });
+}
+
 bool RemovalWait::Hold(ClientRequest& request, PartitionId partition, Now now) {
   if (absl::Status met = CheckMajority(request, partition); !met.ok()) {
     core_.Reply(request.id, std::move(met));
     return true;
   }
+  ChooseSearch(request, partition);
   const bool needs_read = NeedsRead(request, partition);
   std::optional<crdt::ObjectId> expired;
   if (auto* const write = std::get_if<WriteRequest>(&request.body)) {
@@ -257,8 +287,7 @@ bool RemovalWait::Hold(ClientRequest& request, PartitionId partition, Now now) {
         core_.IsOwner(partition);
   if (!checking && held_.empty()) return false;
   std::set<Queue> queues = QueuesOf(request);
-  const auto is_busy = [&](const Queue& it) { return queues_.contains(it); };
-  const bool is_queued = std::ranges::any_of(queues, is_busy);
+  const bool is_queued = IsQueued(queues);
   if (!checking && !is_queued) return false;
   const uint64_t sequence = next_sequence_++;
   for (const Queue& queue : queues) queues_[queue].insert(sequence);
@@ -301,9 +330,12 @@ void RemovalWait::Read(uint64_t sequence, Held& held, Now now) {
   } else {
     read.spec.limit = kRemovalPageLimit;
   }
+  // An event that is sought may have left nothing in the document.
   const bool covered =
-      held.expired ? IsAboutOneObject(std::get<WriteRequest>(held.request.body))
-                   : removals.size() == 1;
+      SearchOf(held.request) == EventSearch::kNone &&
+      (held.expired
+           ? IsAboutOneObject(std::get<WriteRequest>(held.request.body))
+           : removals.size() == 1);
   RequestOptions options = OptionsOfRead(held);
   options.timeout = held.patience.deadline - now.steady;
   ++held.reads;
@@ -431,8 +463,11 @@ void RemovalWait::Release(uint64_t sequence, Now now) {
                        kRemovalReadAgainAfter));
   }
   held.request.options.timeout = held.deadline - now.steady;
-  if (auto* const write = std::get_if<WriteRequest>(&held.request.body))
+  if (auto* const write = std::get_if<WriteRequest>(&held.request.body)) {
     write->expiry.confirmed |= HasConfirmedExpiry(held);
+    if (held.answered && write->search == EventSearch::kAllOwners)
+      write->search = EventSearch::kAskedAllOwners;
+  }
   if (std::holds_alternative<ReadRequest>(held.request.body)) {
     DOVETAIL_TELL("read: released", static_cast<uint64_t>(held.request.id),
                   Index(held.partition), 0, 0);

@@ -11,7 +11,8 @@
 // answered.
 //
 // A write that finds its object expired reads a majority in the same way, and
-// only then may delete it (expiry_check.h).
+// only then may delete it (expiry_check.h). One that a schema cannot be checked
+// for without a missing event reads all owners (event_search.h).
 //
 // Later requests of the same client for the same objects queue behind it, or a
 // delete would remove what was pipelined after it. Queued edits of one document
@@ -98,6 +99,8 @@ class RemovalWait final : public ShardPart {
   };
 
   static std::set<Queue> QueuesOf(const ClientRequest& request);
+  bool IsQueued(const std::set<Queue>& queues) const;
+  void ChooseSearch(ClientRequest& request, PartitionId partition) const;
   bool NeedsRead(const ClientRequest& request, PartitionId partition) const;
   absl::Status CheckMajority(const ClientRequest& request,
                              PartitionId partition) const;

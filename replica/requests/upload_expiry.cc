@@ -219,6 +219,7 @@ absl::StatusOr<std::optional<MutateOutcome>> UploadExpiry::Prepare() {
 
 ExpiryClock UploadExpiry::ClockOfDelta() const {
   ExpiryClock clock;
+  clock.schemas = clock_.schemas;
   clock.written_ms = written_ms();
   clock.lifetimes = upload_.info.lifetimes;
   for (const auto& [object, target] : targets_) {

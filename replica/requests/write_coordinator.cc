@@ -62,16 +62,10 @@ void WriteCoordinator::Start(RequestId id, const RequestOptions& options,
   if (!set.ok()) return core_.Reply(id, set.status());
   const auto it = NewJob(id, *std::move(set), options, partition, request, now);
   Job& job = it->second;
-  job.operations = std::move(request.operations);
-  job.expiry = request.expiry;
-  job.once = request.id;
-  job.offline = std::move(request.offline);
-  job.is_upload = job.offline.has_value();
-  if (job.is_upload) job.lost_edits = LostEdits::kReport;
+  job.Take(std::move(request));
   if (job.once && !job.is_upload &&
       NeedsCorrections(core_.Get(partition), *core_.buckets, job.operations))
     job.offline.emplace();
-  job.author = request.author;
   Proceed(it, Mint(id, job, now));
 }
 
@@ -99,6 +93,7 @@ absl::StatusOr<MutateOutcome> WriteCoordinator::Mutate(RequestId id, Job& job,
   ExpiryClock clock = core_.ExpiryClockOf(job.partition, job.expiry.now_ms);
   clock.Adopt(job.expiry);
   clock.expired_after = job.expired_after;
+  clock.schemas = {clock.buckets, job.subject, job.search};
   if (job.once) {
     const auto stamp = [&](crdt::Timestamp) {
       if (!core_.clock.Receive(job.once->stamp, now.wall_ms)) {

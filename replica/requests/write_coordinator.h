@@ -95,6 +95,18 @@ class WriteCoordinator final : public ShardPart {
   struct Job {
     explicit Job(ReplicaSet who) : set(std::move(who)) {}
 
+    void Take(WriteRequest request) {
+      operations = std::move(request.operations);
+      expiry = request.expiry;
+      once = request.id;
+      offline = std::move(request.offline);
+      is_upload = offline.has_value();
+      if (is_upload) lost_edits = LostEdits::kReport;
+      author = request.author;
+      subject = std::move(request.subject);
+      search = request.search;
+    }
+
     ReplicaSet set;
     PartitionId partition{};
     RequestOptions options;
@@ -107,6 +119,8 @@ class WriteCoordinator final : public ShardPart {
     std::optional<OfflineInfo> offline;
     LostEdits lost_edits = LostEdits::kRefuse;
     AuthorId author = AuthorId::kTrusted;
+    std::string subject;
+    EventSearch search = EventSearch::kNone;
     WriteReply reply;
     bool more = false;
     crdt::Path resume_after;

@@ -45,6 +45,7 @@ add_library(dovetail_cli STATIC
   bulk/output_file.cc
   bulk/range_commands.cc
   bulk/read_ahead.cc
+  bulk/schema_scan.cc
   bulk/undelete.cc
   bulk/undelete_record.cc
   format/json.cc
@@ -65,6 +66,7 @@ add_library(dovetail_cli STATIC
   json/text_input.cc
   json/transfer_commands.cc
   query_commands.cc
+  schema_commands.cc
 )
 # The users of CLI11 are one batch, so that it is compiled once.
 set_source_files_properties(
@@ -73,6 +75,7 @@ set_source_files_properties(
   command_line.cc edge_commands.cc format/value_forms.cc shared_options.cc
   document_commands.cc inspection_commands.cc usage.cc bulk/range_commands.cc
   json/commands.cc json/transfer_commands.cc query_commands.cc
+  schema_commands.cc
   PROPERTIES UNITY_GROUP arguments)
 batch_by_folder(dovetail_cli)
 find_library(CSV_LIBRARY csv REQUIRED)

@@ -31,6 +31,7 @@
 #include "src/cli/inspection_commands.h"
 #include "src/cli/json/commands.h"
 #include "src/cli/query_commands.h"
+#include "src/cli/schema_commands.h"
 #include "src/cli/scoped_variable.h"
 #include "src/cli/shared_options.h"
 #include "src/cli/usage.h"
@@ -294,6 +295,7 @@ void CommandLine::AddBuckets() {
   };
   AddBucketCommands(
       app_, words_.bucket, [this] { return words_.shared.Said(app_); }, choose);
+  AddSchemaCommands(app_, streams_.in, choose);
   AddRightsCommands(app_, choose);
   const auto choose_local = [this](LocalJob run) { local_ = std::move(run); };
   AddBackupCommands(app_, words_.shared.nodes, choose, choose_local);

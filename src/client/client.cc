@@ -190,9 +190,11 @@ absl::StatusOr<PlanView> Client::Administer(const ClusterAdmin& admin) {
 }
 
 absl::StatusOr<BucketPage> Client::Buckets(const BucketRequest& request) {
+  const auto* const schema = std::get_if<replica::SchemaRequest>(&request);
   return impl_->AwaitAdmin(
       &Session::Buckets, request,
-      std::holds_alternative<replica::BucketChange>(request) ||
+      (schema != nullptr && schema->change != replica::SchemaChange::kNone) ||
+          std::holds_alternative<replica::BucketChange>(request) ||
           std::holds_alternative<net::DeleteBucket>(request));
 }
 

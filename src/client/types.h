@@ -14,6 +14,7 @@
 
 #include "absl/time/time.h"
 #include "crdt/condition.h"
+#include "crdt/json/schema_violation.h"
 #include "crdt/query.h"
 #include "crdt/token.h"
 #include "crdt/type.h"
@@ -69,6 +70,9 @@ using replica::UnreadableObject;
 
 using crdt::FailedConditionOf;
 using crdt::IsConditionFailed;
+// The pointer and keyword of a write that a schema has refused.
+using crdt::SchemaViolation;
+using crdt::SchemaViolationOf;
 using net::ClusterAdmin;
 using net::ClusterView;
 using net::MayHaveTakenEffect;

@@ -129,6 +129,24 @@ struct MergedEdge : net::EdgeContact {
   }
 };
 
+// `rows` has one for each of `buckets`.
+absl::Status AddSchemas(Client& client, const ClusterView& view,
+                        const std::vector<std::string>& buckets, Json& rows) {
+  if (std::ranges::count(view.features, "schemas") == 0)
+    return absl::OkStatus();
+  DOVETAIL_ASSIGN_OR_RETURN(const BucketPage page,
+                            client.Buckets(replica::SchemaRequest()));
+  for (const replica::SchemaDefinition& schema : page.schemas) {
+    const auto bucket = std::ranges::find(buckets, schema.bucket);
+    if (bucket == buckets.end()) continue;
+    const auto json = crdt::ParsedJson::Parse(schema.text);
+    rows[static_cast<size_t>(bucket - buckets.begin())]["schemas"].push_back(
+        {{"prefix", TextOf(schema.prefix)},
+         {"text", json.ok() ? crdt::ToIndentedJson(json->root()) : ""}});
+  }
+  return absl::OkStatus();
+}
+
 }  // namespace
 
 QueryRunner::Answer QueryRunner::Run(const Query& query) {
@@ -219,6 +237,7 @@ QueryRunner::Answer QueryRunner::Run(Client& client, const ListBuckets& query) {
     if (quota > 0) rows.back()["quota_bytes"] = quota;
     ask.buckets.push_back(name);
   }
+  DOVETAIL_RETURN_IF_ERROR(AddSchemas(client, view, ask.buckets, rows));
   DOVETAIL_ASSIGN_OR_RETURN(const bool measuring, AddSizes(view, ask, rows));
   return Json{{"rows", rows},
               {"measuring", measuring},

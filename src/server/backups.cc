@@ -66,7 +66,8 @@ absl::Status PrepareRestore(const Config& config,
     log("enabling Redis support, which the backup's cluster had");
     DOVETAIL_RETURN_IF_ERROR(client->Administer(net::EnableRedis{}).status());
   }
-  if (saved.buckets.unused() && saved.rights.unused() && saved.indexes.unused())
+  if (saved.buckets.unused() && saved.rights.unused() &&
+      saved.indexes.unused() && saved.schemas.unused())
     return absl::OkStatus();
   if (view.features.empty() && view.pending_features.empty()) {
     return absl::FailedPreconditionError(absl::StrCat(
@@ -95,6 +96,12 @@ absl::Status PrepareRestore(const Config& config,
           "restore: the backup has indexes with ~*, which");
     tables.features = {replica::Feature::kQueries};
     tables.indexes = saved.indexes;
+  }
+  if (!saved.schemas.All().empty()) {
+    if (std::ranges::count(view.features, "schemas") == 0)
+      return replica::NotEnabledYet("restore: the backup has schemas, which");
+    tables.features.Add({replica::Feature::kSchemas});
+    tables.schemas = saved.schemas;
   }
   return client->Administer(net::RestoreSettings{EncodeClusterConfig(tables)})
       .status();

@@ -101,6 +101,7 @@ absl::StatusOr<ClusterState> AloneIn(const std::string& cluster,
   config.buckets = old.buckets;
   config.rights = old.rights;
   config.indexes = old.indexes;
+  config.schemas = old.schemas;
   config.redis = old.redis;
   config.additions = old.additions;
   config.features = old.features.Without({replica::Feature::kVotes});

@@ -46,8 +46,16 @@ process_test("real: edges follow invitations and removals" sharing_test.py FULL
              Edges Histories)
 process_test("real: an outage is not taken for a removal" sharing_test.py FULL
              Outage)
+process_test("real: every way to write is checked against the schema"
+             schemas_test.py Writes)
+process_test("real: edges and commands follow schemas" schemas_test.py FULL
+             Edges Commands)
+process_test("real: schemas mean what they mean to other validators"
+             schema_suite_test.py FULL)
 process_test("js: the example of sharing runs" js_test.py FULL
              Package.test_the_example_of_sharing)
+process_test("js: the tutorial and the recipes work" js_test.py FULL Tutorial
+             Recipes)
 process_test("real: end users sync through nginx" web_test.py FULL Proxied)
 process_test("real: one node holds 10,000 end users" users_bench.py FULL TIMED
              SECONDS 900)

@@ -172,6 +172,17 @@ class Page(ConsoleCase):
         self.page.wait_for("Figures are approximate")  # no longer measuring
         self.page.check_layouts("buckets")
 
+    def test_schemas(self):
+        file = self.folder / "schema.json"
+        file.write_text('{"description": "<b>Tea</b>"}')
+        self.cli("schema", "set", "checked", file, "--prefix", "item/")
+        self.everywhere("schema", "show", "checked")
+        self.open("data")
+        self.page.wait_for("item/", "summary")
+        self.page.execute_script('document.querySelector("summary").click()')
+        self.page.wait_for('"description": "<b>Tea</b>"', "details")
+        self.page.check_layouts("schemas")
+
     def test_stalled_transfers_and_quoted_commands(self):
         self.open()
         self.page.wait_for("3 of 3 copies complete", "#totals")

@@ -141,6 +141,7 @@ absl::Status JsonWorld::Mutate(size_t replica,
   }
   const std::optional<Delta> delta = builder.Finish();
   if (!delta) return absl::OkStatus();
+  if (admit) DOVETAIL_RETURN_IF_ERROR(admit(replicas_[replica], *delta));
   events_[replica] += delta->events.count;
   DOVETAIL_ASSIGN_OR_RETURN(deltas_.emplace_back(),
                             Delta::Decode(delta->Encode()));

@@ -62,6 +62,9 @@ class JsonWorld {
   const JsonReplica& at(size_t replica) const { return replicas_[replica]; }
   const std::vector<Delta>& deltas() const { return deltas_; }
 
+  // If set, it may refuse a delta at the replica that has made it.
+  std::function<absl::Status(const JsonReplica&, const Delta&)> admit;
+
  private:
   void Deliver(size_t delta, JsonReplica& to) const;
 

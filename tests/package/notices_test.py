@@ -16,8 +16,8 @@ import build_wheel  # noqa: E402
 LAYERS = ("crdt", "replica", "net", "src")
 OWN = {*LAYERS, "dovetail", "dovetail.h", "dovetail_edge.h"}
 SHARED = {"Python.h", "absl", "benchmark", "capnp", "cjose", "csv.h", "kj",
-          "lua.hpp", "mpack.h", "openssl", "prometheus", "spdlog", "zstd.h",
-          "zstd_errors.h"}
+          "lua.hpp", "mpack.h", "openssl", "prometheus", "re2", "spdlog",
+          "zstd.h", "zstd_errors.h"}
 SYSTEM = {"arpa", "dirent.h", "fcntl.h", "iconv.h", "ifaddrs.h", "linux",
           "netdb.h", "netinet", "nmmintrin.h", "poll.h", "pthread.h", "sched.h",
           "semaphore.h", "signal.h", "spawn.h", "stdbool.h", "stddef.h",

@@ -80,6 +80,8 @@ process_test("real: undelete brings back every type and keeps newer values"
              undelete_test.py every_type redis_keys)
 process_test("real: a late write of a killed undelete changes nothing newer"
              late_undelete_test.py)
+process_test("real: undelete skips what a schema refuses, and restore keeps schemas"
+             undelete_test.py FULL under_a_schema)
 process_test("real: undelete resumes, and restore counts what it skips"
              undelete_test.py FULL large_object restore_counts)
 process_test("real: undelete replaces no concurrent or later write"

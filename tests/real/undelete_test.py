@@ -97,6 +97,27 @@ def large_object(site):
     site.run("a", f"set contains b large {last}", "false")
 
 
+def under_a_schema(site):
+    site.found("a")
+    site.found("x")
+    for key, price in ("a", "1"), ("b", "null"), ("c", "3"):
+        site.run("a", f"""json write b {key} '{{"price":{price}}}'""")
+    site.run("a", "counter add b d 1")
+    site.run("a", "schema set b -",
+             lines='{"properties": {"price": {"type": "integer"}}}')
+    site.run("a", "backup create x")
+    site.run("a", "bucket clear b --yes")
+    done = site.attempt("a", "backup undelete backups b", "")
+    harness.require(done.returncode != 0 and '"/price" (type)' in done.stdout
+                    and "only a json document" in done.stdout, done.stdout)
+    site.run("a", "keys b", r"^a\b.*\nc\b.*\n?$")
+
+    site.run("x", "backup restore backups")
+    site.run("x", "schema show b", "integer")
+    done = site.attempt("x", "schema check b", "")
+    harness.require("4 checked, 2 invalid" in done.stdout, done.stdout)
+
+
 def two_at_once(site):
     site.found("a")
     bulk.execute(site, "a", (on(key, "counter", "add", amount=5)
@@ -281,4 +302,4 @@ if __name__ == "__main__":
                           changed_between_parts, expires_between_parts,
                           rerun_needs_all_replicas, emptied_objects,
                           concurrent_write_before_rerun, redis_keys,
-                          two_at_once))
+                          under_a_schema, two_at_once))

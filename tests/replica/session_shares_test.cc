@@ -113,6 +113,15 @@ TEST_CASE("Session shares: a node that knows no authors is told none") {
   }
 }
 
+TEST_CASE("Session shares: an end user is never forwarded as trusted") {
+  Cluster cluster(OwnedByThree(), {});
+  cluster.at(kStandIn).HandlePeerUp(NodeId{0}, cluster.now(), cluster.actor(0),
+                                    FeatureSet());
+  cluster.Submit(kStandIn, WriteOf(UserAuthor(1), {Session(1), 1}), {});
+  const auto& sent = std::get<Forward>(cluster.network().back().message.body);
+  CHECK(std::get<WriteRequest>(sent.body).author == UserAuthor(1));
+}
+
 TEST_CASE("Session shares: a crowd hides nobody, and is not charged") {
   constexpr uint64_t kCrowd = 100'000;
   SessionShares shares;

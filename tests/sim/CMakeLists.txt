@@ -80,6 +80,7 @@ add_library(dovetail_simulator STATIC
   workloads/query_model.cc
   workloads/queues.cc
   workloads/redis_judge.cc
+  workloads/schemas.cc
   workloads/stock_history.cc
   workloads/strict_reads.cc
   workloads/ttl_history.cc
@@ -108,7 +109,7 @@ add_library(dovetail_simulator STATIC
 batch_by_folder(dovetail_simulator)
 target_link_libraries(dovetail_simulator
   PUBLIC dovetail_oracle dovetail_sim_support dovetail_edge
-         dovetail_replica_edge
+         dovetail_replica_edge dovetail_json_model
          dovetail_redis dovetail_scenario_parser absl::str_format
   PRIVATE dovetail_flags)
 add_executable(dovetail-sim campaign/main.cc)
@@ -149,7 +150,7 @@ foreach(part RANGE 1 24)
     full_tier("sim: ${name}")
   endif()
 endforeach()
-foreach(profile autopilot leases documents queries conditions ttls)
+foreach(profile autopilot leases documents queries conditions ttls schemas)
   sim_test("15 seeds of the profile ${profile} pass" dovetail-sim
     ${from} --seeds=15 --skip=1300 --profile=${profile} --brief)
   sim_test("15 more seeds of the profile ${profile} pass" dovetail-sim

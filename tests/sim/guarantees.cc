@@ -27,6 +27,8 @@ const char* DescriptionOf(Guarantee guarantee) {
       return "offline writes act as if online";
     case Guarantee::kDocumentEdits:
       return "no document edit is lost";
+    case Guarantee::kSchemas:
+      return "settled documents are valid";
     case Guarantee::kQueries:
       return "queries find all matches";
     case Guarantee::kConditions:

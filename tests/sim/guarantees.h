@@ -25,6 +25,7 @@ enum class Guarantee : uint8_t {
   kEdgeUploads,
   kOfflineWrites,
   kDocumentEdits,
+  kSchemas,
   kQueries,
   kConditions,
   kTtls,

@@ -33,6 +33,7 @@ constexpr MarkElsewhere kMarks[] = {
     // No client of the workload forges a parent.
     {"json: an awaited parent has written elsewhere", nullptr,
      "Documents: an entry goes when its forged parent writes elsewhere"},
+    {"schema: no owner has what a write builds on", "schemas", nullptr},
     // No bucket of the workload says how long its objects live.
     {"expiry: by what the bucket says", nullptr,
      "Buckets: what a write begins lives as long as its bucket says"},

@@ -12,6 +12,7 @@
 #include "absl/time/clock.h"
 #include "crdt/check.h"
 #include "crdt/expiry.h"
+#include "crdt/json/schema_check.h"
 #include "crdt/session.h"
 #include "crdt/text.h"
 #include "net/io/steady_now.h"
@@ -20,8 +21,10 @@
 #include "replica/hash.h"
 #include "replica/query/cannot_read.h"
 #include "replica/retry_after.h"
+#include "replica/schema_patterns.h"
 #include "replica/store/keys.h"
 #include "src/backup/manifest.h"
+#include "src/cli/bulk/schema_scan.h"
 #include "src/cli/bulk/undelete_record.h"
 #include "src/cli/format/json.h"
 #include "src/cli/patiently.h"
@@ -122,6 +125,11 @@ absl::Status Undeleter::Start(uint64_t backup_ms, const std::string& bucket,
         "in a Redis database, this could overwrite a key that a client writes "
         "at the same moment; stop the writers of these keys, and pass "
         "--writers-stopped");
+  if (std::ranges::count(view.features, "schemas") > 0) {
+    DOVETAIL_ASSIGN_OR_RETURN(const auto schemas,
+                              FetchSchemas(client_, bucket));
+    schemas_ = replica::CompileSchemas(schemas, replica::CompileWithRe2);
+  }
   std::random_device random;
   while (secret_.size() < net::kSessionSecretBytes)
     secret_.push_back(static_cast<char>(random()));
@@ -190,15 +198,10 @@ absl::Status Undeleter::Add(const ObjectId& object, const std::string& line) {
               << std::endl;
   if (skips_) return absl::OkStatus();
   absl::StatusOr<Write> parsed = ParseExportedWrite(line);
-  if (object.type == Type::kJson) {
-    // Merges can take a document beyond what one write may hold.
-    const absl::Status fits =
-        parsed.ok() ? BuildDelta(*parsed, {own_.session, 1}).status()
-                    : parsed.status();
-    if (!fits.ok()) {
-      Skip(object, fits);
-      return absl::OkStatus();
-    }
+  if (const absl::Status fits = CheckWritable(object, parsed); !fits.ok()) {
+    skips_ = true;
+    Skip(object, fits);
+    return absl::OkStatus();
   }
   DOVETAIL_ASSIGN_OR_RETURN(Write write, std::move(parsed));
   // Each line repeats the expiry time, which these writes would not replace.
@@ -207,6 +210,24 @@ absl::Status Undeleter::Add(const ObjectId& object, const std::string& line) {
   if (large_ != nullptr) return WritePart(std::move(write));
   queued_.push_back(std::move(write));
   queued_bytes_ += line.size();
+  return absl::OkStatus();
+}
+
+absl::Status Undeleter::CheckWritable(
+    const ObjectId& object, const absl::StatusOr<Write>& write) const {
+  const crdt::JsonSchema* const schema = replica::SchemaOf(schemas_, object);
+  if (object.type != Type::kJson)
+    return schema == nullptr ? absl::OkStatus()
+                             : replica::NoDocumentError(object);
+  DOVETAIL_RETURN_IF_ERROR(write.status());
+  // Merges can take a document beyond what one write may hold.
+  DOVETAIL_ASSIGN_OR_RETURN(crdt::SessionDelta built,
+                            BuildDelta(*write, {own_.session, 1}));
+  if (schema == nullptr || !built.delta) return absl::OkStatus();
+  for (crdt::DeltaLeaf& leaf : built.delta->leaves) {
+    if (crdt::IsDocument(leaf))
+      return crdt::CheckStored(*schema, object, std::move(leaf.store));
+  }
   return absl::OkStatus();
 }
 

@@ -28,6 +28,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "crdt/last_word.h"
+#include "replica/schemas.h"
 #include "src/cli/presence.h"
 #include "src/cli/progress.h"
 
@@ -59,6 +60,11 @@ class Undeleter {
   uint64_t skipped() const { return skipped_; }
 
  private:
+  // Whether the cluster can take the first write of an object. A refusal there
+  // would leave a gap in the session's numbers.
+  absl::Status CheckWritable(
+      const ObjectId& object,
+      const absl::StatusOr<replica::WriteRequest>& write) const;
   using Write = replica::WriteRequest;
   // A session's operation IDs in one partition.
   struct Sequence {
@@ -109,6 +115,7 @@ class Undeleter {
   Client::Numbered own_;
   Client::Numbered interrupted_;  // the session of resumed_
   uint32_t partitions_ = 0;
+  replica::SchemasByBucket schemas_;
   bool has_ids_ = true;  // a Redis database has no sessions
   std::map<replica::PartitionId, Sequence> sequences_;
   Sequence resumed_;

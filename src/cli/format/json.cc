@@ -95,6 +95,10 @@ void ErrorOut(const absl::Status& status, OperationKind kind, Json& out) {
   if (IsConditionFailed(status)) out["condition_failed"] = true;
   if (const auto index = FailedConditionOf(status))
     out["condition_index"] = *index;
+  if (const auto violation = SchemaViolationOf(status)) {
+    if (violation->pointer) out["pointer"] = *violation->pointer;
+    out["keyword"] = violation->keyword;
+  }
 }
 
 void VouchersOut(const Receipt& receipt, const Vouchers& vouchers, Json& out) {

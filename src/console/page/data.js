@@ -37,14 +37,22 @@ function showForm({bucket, prefix = "", path}) {
   };
 }
 
-const bucketRow = ({id, name, objects, bytes: size, quota_bytes: quota}) => [
+const schemaDetails = ({prefix, text}) => element("details",
+  element("summary", prefix.text === "" ? "all keys" : userText(prefix)),
+  element("pre", text));
+
+const bucketRow = ({
+  id, name, objects, bytes: size, quota_bytes: quota, schemas = [],
+}) => [
   link(href({bucket: id}), userText(name)), number(objects), bytes(size),
   [bytes(quota), size > quota && element("span.toned.degraded", " exceeded")],
+  schemas.map(schemaDetails),
 ];
 
 const buckets = ({rows, measuring, silent}) => [
   rows.length === 0 ? note("There are no buckets.") : [
-    table(["Bucket", "Objects", "Size", "Quota"], rows.map(bucketRow)),
+    table(["Bucket", "Objects", "Size", "Quota", "Schemas"],
+      rows.map(bucketRow)),
     note(measuring ? "Measuring…" :
       "Figures are approximate. A size is that of one uncompressed copy."),
   ],

@@ -40,6 +40,8 @@ absl::Status EdgeCore::Open(ChangeSettings change,
   DOVETAIL_ASSIGN_OR_RETURN(state_.settings,
                             UpdateSettings(state_.storage, change,
                                            mirror.pending().counts().writes()));
+  if (state_.settings.who.role == net::Role::kUser)
+    mirror.schemas().set_user(state_.settings.who.name);
   replica::KnownCluster& cluster = mirror.cluster();
   if (options.accept_new_cluster ||
       (mirror.partitions() == 0 && !options.cluster.empty())) {

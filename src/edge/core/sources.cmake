@@ -7,7 +7,7 @@
 set(edge_core_requests
   bucket_properties.cc copies.cc features.cc fold.cc hash.cc maybe.cc
   offline_info.cc origin.cc regional_gap.cc request.cc retry_after.cc rights.cc
-  seal.cc session_token.cc subscription.cc undelete_marks.cc user_rules.cc
+  schemas.cc seal.cc session_token.cc subscription.cc undelete_marks.cc user_rules.cc
   follow/follower.cc follow/name_watch.cc
   protocol/follow_message.cc
   query/index_definition.cc query/live_result.cc query/matcher.cc
@@ -31,7 +31,7 @@ set(edge_core_codecs
   wire/bucket_codec.cc wire/client_codec.cc wire/client_codec_decode.cc
   wire/client_codec_inspect.cc wire/frame.cc wire/index_codec.cc
   wire/json_codec.cc wire/name_codec.cc wire/offline_codec.cc
-  wire/option_codec.cc wire/stranger.cc)
+  wire/option_codec.cc wire/schema_codec.cc wire/stranger.cc)
 set(edge_core_names identity_name.cc io/endpoint.cc tls/session_owner.cc)
 
 # In src/client/.

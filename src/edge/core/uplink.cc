@@ -293,6 +293,7 @@ absl::Status Uplink::LearnCluster(const net::Hello& hello) {
   DOVETAIL_RETURN_IF_ERROR(accepted);
   isolated_ = info && info->isolated;
   state_.uploader->set_has_regions(info && info->has_regions);
+  if (info) state_.NoteWritten(state_.mirror->schemas().Learn(info->schemas));
   // Counted from a wrong clock, a default TTL could expire data at once.
   if (!info || hello.time_ms != 0)
     known.default_ttls = info ? info->default_ttls : replica::DefaultTtls();

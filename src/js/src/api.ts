@@ -22,6 +22,7 @@ export {
   Unauthenticated,
   Unavailable,
   type ErrorCode,
+  type SchemaViolation,
 } from "./errors.js";
 export type { Conditions, Handle, WriteOptions } from "./handle.js";
 export type * from "./json.js";

@@ -1,6 +1,11 @@
 // Edge replicas, which work offline and sync later (docs/edge.md).
 import { Database } from "./database.js";
-import { errorOf, FailedPrecondition } from "./errors.js";
+import {
+  errorOf,
+  FailedPrecondition,
+  violationIn,
+  type SchemaViolation,
+} from "./errors.js";
 import { parseJson } from "./json_text.js";
 import {
   follow,
@@ -57,7 +62,7 @@ export interface PendingMutation {
   amount: bigint;
 }
 
-export interface RefusedWrite {
+export interface RefusedWrite extends SchemaViolation {
   reason: string;
   written: Date;
   mutations: PendingMutation[];
@@ -95,6 +100,10 @@ function isOnlyRefusedSubscription(reply: Reply): boolean {
     errorOf(reply) instanceof FailedPrecondition &&
     reply.message.startsWith("the subscription to ")
   );
+}
+
+function withViolation<T extends RefusedWrite>(write: T): T {
+  return { ...write, ...violationIn(write.reason) };
 }
 
 /** A local replica. Its reads and writes never wait for the network. */
@@ -166,12 +175,14 @@ export class Edge<Status extends EdgeStatus = EdgeStatus> extends Database {
 
   /** The oldest writes that the cluster does not have safely. */
   async pending(limit = 100): Promise<PendingWrite[]> {
-    return (await this.report<PendingWrite>("pending", limit)).writes;
+    const { writes } = await this.report<PendingWrite>("pending", limit);
+    return writes.map(withViolation);
   }
 
   /** The oldest writes that `discardAll()` would drop. */
   async refused(limit = 100): Promise<RefusedWrite[]> {
-    return (await this.report<RefusedWrite>("refused", limit)).writes;
+    const { writes } = await this.report<RefusedWrite>("refused", limit);
+    return writes.map(withViolation);
   }
 
   /** Drops the refused writes to a key, and returns their number. */

@@ -37,9 +37,36 @@ export class NoEffect extends DovetailError {
   readonly mayHaveTakenEffect = false;
 }
 
-export class InvalidArgument extends NoEffect {
+/** What is known of a write that a schema has refused. */
+export interface SchemaViolation {
+  /** Of the value. Only those who may read the document are told. */
+  pointer?: string;
+  /** Such as "type". Empty if the write builds on one that the cluster lacks. */
+  keyword?: string;
+}
+
+// See crdt/json/schema_violation.h.
+const VIOLATION =
+  /^schema violation(?: at ("(?:[^"\\]|\\.)*"))?(?: \(([\w-]+)\))?/;
+
+export function violationIn(message: string): SchemaViolation {
+  const [found, quoted, keyword = ""] = VIOLATION.exec(message) ?? [];
+  if (found === undefined) return {};
+  return quoted
+    ? { pointer: JSON.parse(quoted) as string, keyword }
+    : { keyword };
+}
+
+export class InvalidArgument extends NoEffect implements SchemaViolation {
   override name = "InvalidArgument";
   override readonly code = "INVALID_ARGUMENT";
+  declare readonly pointer?: string;
+  declare readonly keyword?: string;
+
+  constructor(message?: string, options?: ErrorOptions) {
+    super(message, options);
+    Object.assign(this, violationIn(this.message));
+  }
 }
 
 /** A read or sync has timed out. Writes fail with OutcomeUnknown instead. */

@@ -13,6 +13,7 @@ from ._options import Data, Duration, milliseconds
 from ._resource import checked, nothing
 from .client import Path, encoded, joined
 from .database import Database
+from .errors import violation_in
 from .results import Fields, time_of, value_of
 
 _MUST_EXIST, _ACCEPT_NEW_CLUSTER = 1, 2
@@ -62,8 +63,22 @@ class RefusedMutation:
     amount: int
 
 
+class _HasReason:
+    reason: str
+
+    @property
+    def pointer(self) -> str | None:
+        """As in `InvalidArgument`."""
+        return violation_in(self.reason)[0]
+
+    @property
+    def keyword(self) -> str | None:
+        """As in `InvalidArgument`."""
+        return violation_in(self.reason)[1]
+
+
 @dataclass(frozen=True)
-class RefusedWrite:
+class RefusedWrite(_HasReason):
     """A local write that the cluster does not accept."""
 
     reason: str
@@ -72,7 +87,7 @@ class RefusedWrite:
 
 
 @dataclass(frozen=True)
-class PendingWrite:
+class PendingWrite(_HasReason):
     """A local write that no majority of its owners has on disk yet."""
 
     state: str  #: "waiting", "taken", "regional" or "refused".

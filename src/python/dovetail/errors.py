@@ -2,7 +2,22 @@
 
 from __future__ import annotations
 
+import json
+import re
+
 from . import _native
+
+# See crdt/json/schema_violation.h.
+_VIOLATION = re.compile(
+    r'schema violation(?: at ("(?:[^"\\]|\\.)*"))?(?: \(([\w-]+)\))?')
+
+
+def violation_in(message: str) -> tuple[str | None, str | None]:
+    """Returns the pointer and the keyword that a schema's refusal names."""
+    found = _VIOLATION.match(message)
+    if found is None:
+        return None, None
+    return found[1] and json.loads(found[1]), found[2] or ""
 
 
 class Error(Exception):
@@ -30,6 +45,16 @@ class InvalidArgument(NoEffect, ValueError):
     """The request is invalid."""
 
     code = "INVALID_ARGUMENT"
+
+    @property
+    def pointer(self) -> str | None:
+        """The value that a schema has refused, if the caller may read it."""
+        return violation_in(str(self))[0]
+
+    @property
+    def keyword(self) -> str | None:
+        """The keyword that has refused it. None unless a schema is the cause."""
+        return violation_in(str(self))[1]
 
 
 class DeadlineExceeded(NoEffect):

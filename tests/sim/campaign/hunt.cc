@@ -73,6 +73,7 @@ std::string ProfileOfHunt(const std::string& mutant,
     return "ttls";
   if (absl::StartsWith(mutant, "digest reads: ")) return "damage";
   if (absl::StartsWith(mutant, "json: ")) return "documents";
+  if (absl::StartsWith(mutant, "schema: ")) return "schemas";
   if (absl::StartsWith(mutant, "conditions: ")) return "conditions";
   if (absl::StartsWith(mutant, "index: ") ||
       absl::StartsWith(mutant, "query: "))

@@ -456,7 +456,11 @@ void DrawDocumentOptions(Plan& plan) {
 void DrawDocuments(Plan& plan, const std::string& profile) {
   const bool queries = profile == "queries";
   DrawDocumentOptions(plan);
-  (queries ? plan.options.queries : plan.options.documents) = 2;
+  if (profile == "schemas") {
+    plan.options.schemas = 1;
+  } else {
+    (queries ? plan.options.queries : plan.options.documents) = 2;
+  }
   DrawVotingOptions(plan, /*always=*/queries);
   DrawDocumentFaults(plan);
   DrawTransport(plan, /*stalls=*/true);
@@ -552,7 +556,7 @@ const std::vector<std::string>& ProfileNames() {
       "swarm",     "quiet",   "network",    "process",   "disk",
       "clock",     "loss",    "damage",     "expiry",    "moving",
       "crowds",    "corners", "fleet",      "autopilot", "leases",
-      "documents", "queries", "conditions", "ttls"};
+      "documents", "queries", "conditions", "ttls",      "schemas"};
   return names;
 }
 
@@ -572,7 +576,8 @@ absl::StatusOr<Plan> DrawPlan(uint64_t seed, const std::string& profile) {
   } else if (profile == "autopilot") {
     DrawAutopilot(plan);
   } else {
-    profile == "documents" || profile == "queries" || profile == "ttls"
+    profile == "documents" || profile == "queries" || profile == "ttls" ||
+            profile == "schemas"
         ? DrawDocuments(plan, profile)
         : DrawSwarm(plan, profile);
     // A peer's clock seems behind by the delay. The default allows for 2 s.

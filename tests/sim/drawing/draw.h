@@ -34,6 +34,7 @@ inline constexpr int64_t kS = 1'000'000;
 // queries    likewise for queries, while indexes are built and dropped
 // conditions  conditional batches, with the faults of `leases` and wrong clocks
 // ttls     TTLs are set, extended and removed, with the faults of `documents`
+// schemas  valid and forged edits under a schema, with the same faults
 absl::StatusOr<Plan> DrawPlan(uint64_t seed, const std::string& profile);
 const std::vector<std::string>& ProfileNames();
 

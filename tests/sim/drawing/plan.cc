@@ -200,6 +200,7 @@ constexpr OptionField kOptionFields[] = {
     {"redis_connections", &O::redis_connections},
     {"documents", &O::documents},
     {"queries", &O::queries},
+    {"schemas", &O::schemas},
     {"conditions", &O::conditions},
     {"damaged_reads", &O::damaged_reads},
     {"ttls", &O::ttls},

@@ -162,6 +162,7 @@ struct PlanOptions {
   int64_t offline_writes = 0;
   int64_t documents = 0;  // 2: also with TTLs
   int64_t queries = 0;    // likewise; needs `votes`
+  int64_t schemas = 0;
   int64_t conditions = 0;
   int64_t damaged_reads = 0;   // needs a fault of the kind `damage`
   int64_t ttls = 0;            // 1, or kTtlsWithoutFaults

@@ -25,6 +25,7 @@
 #include "tests/sim/workloads/documents.h"
 #include "tests/sim/workloads/offline_writes.h"
 #include "tests/sim/workloads/queries.h"
+#include "tests/sim/workloads/schemas.h"
 #include "tests/sim/workloads/ttls.h"
 
 namespace dovetail::sim {
@@ -347,7 +348,7 @@ bool Checker::Attribute(const Reaped& reaped, bool in_time) {
   const crdt::ObjectId& object = delta->leaves.front().object;
   if (replica::IsRedisBucket(object.bucket) ||
       object.bucket == kOfflineBucket || object.bucket == kDocumentsBucket ||
-      object.bucket == kQueriesBucket ||
+      object.bucket == kQueriesBucket || object.bucket == kSchemasBucket ||
       object.bucket.starts_with(kTtlBucket)) {
     OracleOf(reaped.partition)
         .Skip(crdt::ActorBits(reaped.minted.actor), reaped.minted.first,

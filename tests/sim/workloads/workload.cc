@@ -12,6 +12,7 @@
 #include "tests/sim/workloads/offline_writes.h"
 #include "tests/sim/workloads/queries.h"
 #include "tests/sim/workloads/queues.h"
+#include "tests/sim/workloads/schemas.h"
 #include "tests/sim/workloads/strict_reads.h"
 #include "tests/sim/workloads/ttls.h"
 
@@ -57,6 +58,7 @@ Workloads::Workloads(Driver& world) : world_(world) {
   if (options.offline_writes != 0)
     Add(NewOfflineWorkload(world), kOfflineWrites);
   if (options.documents != 0) Add(NewDocumentWorkload(world), kDocumentEdits);
+  if (options.schemas != 0) Add(NewSchemaWorkload(world), kSchemas);
   if (options.queries != 0) Add(NewQueryWorkload(world), kQueries);
   if (options.conditions != 0) Add(NewConditionWorkload(world), kConditions);
   if (options.ttls != 0) Add(NewTtlWorkload(world), kTtls);

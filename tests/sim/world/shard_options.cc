@@ -67,6 +67,7 @@ replica::FeatureSet FeaturesAt(const PlanOptions& plan, uint32_t node,
   replica::FeatureSet features =
       plan.redis != 0 ? replica::kRedisFeatures : replica::FeatureSet();
   if (plan.conditions != 0) features.Add({replica::Feature::kConditions});
+  if (plan.schemas != 0) features.Add({replica::Feature::kSchemas});
   if (now_us >= plan.upgrade_us * (node + 1))
     features.Add({replica::Feature::kFolds, replica::Feature::kWideCounters,
                   replica::Feature::kCheckBytes,

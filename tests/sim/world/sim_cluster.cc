@@ -156,6 +156,7 @@ absl::Status SimCluster::Open(uint32_t id) {
     lane.presumes_write_times =
         plan_.options.new_disks_presume != 0 && actors.size() == 1;
     UpdateFeatures(id, lane);
+    if (plan_.options.schemas != 0) UpdateBuckets(lane, {});
     lane.shard->SetRestoring(history_.restoring());
     DOVETAIL_RETURN_IF_ERROR(lane.shard->Open(NowAt(node)));
     process.lanes.push_back(std::move(lane));
@@ -504,11 +505,9 @@ void SimCluster::HandleControl(uint32_t id, Lane& lane, Input input, Now now) {
     lane.features = features->enabled;
     return UpdateFeatures(id, lane);
   }
-  if (const auto* all = std::get_if<net::NewBuckets>(&input)) {
-    const auto its = all->buckets->find("b");
-    lane.bucket =
-        its == all->buckets->end() ? replica::BucketProperties() : its->second;
-  } else if (const auto* link = std::get_if<net::PeerChange>(&input)) {
+  if (const auto* all = std::get_if<net::NewBuckets>(&input))
+    return UpdateBuckets(lane, *all->buckets);
+  if (const auto* link = std::get_if<net::PeerChange>(&input)) {
     lane.reachable.erase(link->peer);
     if (link->up) lane.reachable.insert(link->peer);
     if (link->up) EndPresumption(id, lane);

@@ -272,6 +272,7 @@ class SimCluster {
     }
   }
   void UpdateFeatures(uint32_t node, Lane& lane);
+  void UpdateBuckets(Lane& lane, replica::BucketDefaults buckets) const;
   // A node learns the features before its shards hear of a peer.
   void EndPresumption(uint32_t node, Lane& lane);
   void CheckFormatsSent(uint32_t node, const replica::Output& output);

@@ -1,12 +1,15 @@
-// The part of SimCluster that imitates an upgrade and a new disk.
+// The part of SimCluster that tells shards of features and buckets, and so
+// imitates an upgrade and a new disk.
 #include <algorithm>
 #include <cstdint>
+#include <memory>
 #include <string>
 #include <utility>
 #include <variant>
 
 #include "absl/strings/str_cat.h"
 #include "crdt/delta.h"
+#include "tests/sim/workloads/schemas.h"
 #include "tests/sim/world/shard_options.h"
 #include "tests/sim/world/sim_cluster.h"
 
@@ -38,6 +41,16 @@ void SimCluster::UpdateFeatures(uint32_t node, Lane& lane) {
   lane.has_write_times =
       presumes || features.Has(replica::Feature::kWriteTimes);
   lane.shard->HandleFeatures(features, presumes);
+}
+
+void SimCluster::UpdateBuckets(Lane& lane,
+                               replica::BucketDefaults buckets) const {
+  const auto its = buckets.find("b");
+  lane.bucket =
+      its == buckets.end() ? replica::BucketProperties() : its->second;
+  if (plan_.options.schemas != 0) AddWorkloadSchema(buckets);
+  lane.shard->HandleBuckets(
+      std::make_shared<const replica::BucketDefaults>(std::move(buckets)));
 }
 
 void SimCluster::EndPresumption(uint32_t node, Lane& lane) {

@@ -1,0 +1,57 @@
+#include "replica/requests/event_search.h"
+
+#include <algorithm>
+#include <vector>
+
+#include "crdt/json/collect.h"
+#include "crdt/json/edit.h"
+#include "replica/partition/schema_guard.h"
+
+namespace dovetail::replica {
+namespace {
+
+// The write itself reports an edit that cannot be decoded.
+std::vector<crdt::Dot> DotsNamedBy(const crdt::Operation& operation) {
+  if (operation.verb == crdt::Verb::kEdit) {
+    const auto edit =
+        crdt::JsonEdit::Decode(operation.value).value_or(crdt::JsonEdit());
+    std::vector<crdt::Dot> dots = crdt::MissingParents(edit.entries);
+    std::ranges::copy_if(
+        edit.superseded, back_inserter(dots),
+        [](crdt::Dot dot) { return dot.actor != crdt::JsonEdit::kActor; });
+    return dots;
+  }
+  if (!operation.observed) return {};
+  const auto document = operation.observed->leaves.find(crdt::Path());
+  if (document == operation.observed->leaves.end()) return {};
+  std::vector<crdt::Dot> dots = document->second.entries.Dots();
+  std::ranges::copy(document->second.dots, back_inserter(dots));
+  return dots;
+}
+
+}  // namespace
+
+EventSearch SearchFor(const ShardCore& core, PartitionId partition,
+                      const WriteRequest& write) {
+  const auto is_missing = [&](crdt::Dot dot) {
+    const bool is_own = write.id && dot.actor == write.id->first.actor &&
+                        dot >= write.id->first;
+    return !is_own && !core.Get(partition).applied().Covers(dot);
+  };
+  const auto needs_search = [&](const crdt::Operation& operation) {
+    return operation.object.type == crdt::Type::kJson &&
+           SchemaOf(*core.buckets, operation.object) != nullptr &&
+           std::ranges::any_of(DotsNamedBy(operation), is_missing);
+  };
+  if (std::ranges::none_of(write.operations, needs_search) ||
+      !core.IsOwner(partition))
+    return EventSearch::kNone;
+  const std::vector<NodeId> others = core.OwnersAndBefore(partition);
+  if (others.empty()) return EventSearch::kAskedAllOwners;
+  return std::ranges::all_of(others,
+                             [&](NodeId node) { return core.IsUp(node); })
+             ? EventSearch::kAllOwners
+             : EventSearch::kSomeOwners;
+}
+
+}  // namespace dovetail::replica

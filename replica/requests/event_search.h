@@ -1,0 +1,16 @@
+// Under a schema, a coordinator must have the writes that a write builds on. If
+// it lacks one, it first catches up with the other owners (removal_wait.h).
+#ifndef DOVETAIL_REPLICA_REQUESTS_EVENT_SEARCH_H_
+#define DOVETAIL_REPLICA_REQUESTS_EVENT_SEARCH_H_
+
+#include "replica/request.h"
+#include "replica/shard/shard_core.h"
+
+namespace dovetail::replica {
+
+EventSearch SearchFor(const ShardCore& core, PartitionId partition,
+                      const WriteRequest& write);
+
+}  // namespace dovetail::replica
+
+#endif  // DOVETAIL_REPLICA_REQUESTS_EVENT_SEARCH_H_
