@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Serves a shopping list that two users share, on three nodes, until Ctrl-C.
+"""Serves shopping lists that users share, on three nodes, until Ctrl-C.
 
   python3 tests/demo/web_demo.py --bin build/release/bin
 """
@@ -9,6 +9,7 @@ import contextlib
 import functools
 import http.server
 import json
+import shlex
 import tempfile
 import time
 import urllib.parse
@@ -16,10 +17,17 @@ from pathlib import Path
 from typing import Any, Iterator
 
 from cluster import Cluster, ClusterError
-from web_cluster import build_shopping_list, install_package, open_web_ports
+from web_cluster import ROOT, build_shopping_list, install_package, open_web_ports
 
-USERS = ("ann", "bob")
-ITEMS = ("Oat milk", "Lemons", "Sourdough bread", "Coffee beans")
+USERS = ("ann", "bob", "cleo")
+SETUP = ROOT / "src/js/examples/shopping/cluster"
+# A title, its owner and members, and items with their quantity and author.
+LISTS = (
+    ("Weekend", ("ann", "bob"),
+     (("Oat milk", 2, "ann"), ("Lemons", 6, "bob"),
+      ("Sourdough bread", 1, "ann"), ("Coffee beans", 1, "bob"))),
+    ("Hardware store", ("bob",), (("Wood glue", 1, "bob"),)),
+    ("Picnic", ("cleo", "ann"), (("Strawberries", 2, "cleo"),)))
 
 
 class Site(http.server.SimpleHTTPRequestHandler):
@@ -38,8 +46,7 @@ class Site(http.server.SimpleHTTPRequestHandler):
         if url.path == "/nodes.json":
             self.reply(json.dumps([f"ws://{port}" for port in self.ports]))
         elif url.path == "/token" and user in USERS:
-            self.reply(self.cluster.ca("token", user, "--ttl", "10m", "--claim",
-                                       "households=home").strip())
+            self.reply(self.cluster.ca("token", user, "--ttl", "10m").strip())
         else:
             super().do_GET()
 
@@ -54,20 +61,42 @@ class Site(http.server.SimpleHTTPRequestHandler):
         pass
 
 
-def prepare(cluster: Cluster) -> None:
+def set_up(cluster: Cluster) -> None:
+    """Runs the application's own script, one line at a time."""
     node = cluster.nodes[0]
-    grant = ["grant", "user/*", "read,list,write", "shopping",
-             "{h:$households}"]
-    # A new cluster enables end users once its nodes have met.
+    # A new cluster enables its features once its nodes have met.
     deadline = time.monotonic() + 60
-    while cluster.run(grant, node, check=False).returncode != 0:
-        if time.monotonic() > deadline:
-            cluster.run(grant, node)
+    while "schemas" not in json.loads(
+            cluster.run(["--json", "cluster", "status"], node).stdout
+    )["features"] and time.monotonic() < deadline:
         time.sleep(0.1)
-    items = [{"id": name, "name": name, "done": False, "by": USERS[i % 2]}
-             for i, name in enumerate(ITEMS)]
-    cluster.run(["json", "write", "shopping", "{h:home}list",
-                 json.dumps({"items": items})], node)
+    for line in (SETUP / "setup.sh").read_text().splitlines():
+        if line.startswith("dovetail "):
+            cluster.run([str(SETUP / word) if word.endswith(".json") else word
+                         for word in shlex.split(line)[1:]], node)
+
+
+def add_lists(cluster: Cluster) -> None:
+    """Only Ann's invitation to the last is still open."""
+    def run(*words: str) -> None:
+        cluster.run(list(words), cluster.nodes[0])
+
+    for number, (title, people, items) in enumerate(LISTS):
+        owner, *members = people
+        tag = f"{{l:{owner}:{number}}}"
+        run("json", "write", "lists", tag + "info", json.dumps({"title": title}))
+        for at, (name, quantity, author) in enumerate(items):
+            run("json", "write", "lists", f"{tag}item/{at}", json.dumps({
+                "name": name, "quantity": quantity, "done": False,
+                "addedAt": at, "addedBy": author}))
+        for user in members:
+            run("rwset", "add", "lists", tag + "editors", user)
+        for user in people:
+            if user == owner or number < len(LISTS) - 1:
+                run("set", "add", "users", f"{{u:{user}}}lists", tag)
+            else:
+                run("json", "write", "inbox", f"{{{user}}}{owner}/{tag}",
+                    json.dumps({"kind": "invitation", "title": title}))
 
 
 @contextlib.contextmanager
@@ -81,7 +110,8 @@ def shopping_site(binaries: str,
     # Another port is another origin, without the data of an earlier cluster.
     with cluster, http.server.ThreadingHTTPServer(("127.0.0.1", 0),
                                                   site) as server:
-        prepare(cluster)
+        set_up(cluster)
+        add_lists(cluster)
         yield server
 
 

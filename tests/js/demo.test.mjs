@@ -1,6 +1,7 @@
-// The main path of `./dev demo web`, whose address is the argument.
-// $DOVETAIL_SCREENSHOT names a file for the picture in the README.
+// The main paths of `./dev demo web`, whose address is the argument.
+// $DOVETAIL_SCREENSHOTS names a folder for pictures; web.png is the README's.
 import assert from "node:assert/strict";
+import { join } from "node:path";
 import { argv, env } from "node:process";
 import { test } from "node:test";
 
@@ -14,123 +15,211 @@ class Device {
     const device = Object.assign(new Device(), {
       frame: await element.contentFrame(),
     });
-    await device.frame.waitForSelector("li", WAIT);
+    await device.frame.waitForSelector("body[data-cached]", WAIT);
     return device;
   }
 
   async click(label) {
-    await (await this.frame.waitForSelector(`[aria-label="${label}"]`)).click();
+    const selector = `[aria-label="${label}"]`;
+    await (await this.frame.waitForSelector(selector, WAIT)).click();
+  }
+
+  /** Clicks the first `selector` in the row with that title. */
+  async choose(rows, title, selector = "button") {
+    const find = (rows, title, selector) =>
+      [...document.querySelectorAll(`${rows} li`)]
+        .find((it) => it.querySelector("b").textContent === title)
+        ?.querySelector(selector);
+    const found = this.frame.waitForFunction(find, WAIT, rows, title, selector);
+    await (await found).click();
+  }
+
+  async enter(name, text) {
+    const input = await this.frame.waitForSelector(`[name="${name}"]`, WAIT);
+    await input.evaluate((it) => (it.value = ""));
+    await input.type(text);
   }
 
   async add(name) {
-    await this.frame.type("#name", `${name}\n`);
-    await this.frame.waitForSelector(`[aria-label="${name}"]`);
+    await this.enter("name", `${name}\n`);
+    await this.shows("#items", name);
   }
 
   items() {
-    return this.frame.$$eval("li", (all) =>
+    return this.frame.$$eval("#items li", (all) =>
       all.map(
         (it) =>
           (it.querySelector("input").checked ? "+" : "") +
-          it.querySelector(".name").textContent,
+          `${it.querySelector(".name").textContent}, ` +
+          it.querySelector(".avatar").title,
       ),
     );
   }
 
-  shows(selector, text) {
-    const holds = (selector, text) => {
+  shows(selector, text, wanted = true) {
+    const holds = (selector, text, wanted) => {
       const element = document.querySelector(selector);
-      return (element.value ?? element.textContent).includes(text);
+      const shown = element?.checkVisibility()
+        ? (element.value ?? element.innerText)
+        : "";
+      return shown.includes(text) === wanted;
     };
-    return this.frame.waitForFunction(holds, WAIT, selector, text);
+    return this.frame.waitForFunction(holds, WAIT, selector, text, wanted);
   }
 }
 
-for (const [name, added, note] of [
-  [
-    "chrome",
-    ["Basil", "Dark chocolate"],
-    ["Dinner is on Friday. ", "The market closes at six. "],
-  ],
-  ["firefox", ["<b>Tea</b>", "Rice"], ["Ann was here. ", "So was Bob. "]],
-]) {
-  test(`two users edit apart and converge in ${name}`, async (t) => {
-    const browser = await launch(name);
-    t.after(() => browser.close());
-    const page = await browser.newPage();
-    const errors = [];
-    page.on("pageerror", (error) => errors.push(String(error)));
-    await page.setViewport({
-      width: 1000,
-      height: 760,
-      deviceScaleFactor: env.DOVETAIL_SCREENSHOT ? 1.5 : 1,
+async function visit(t, name) {
+  const browser = await launch(name);
+  const errors = [];
+  t.after(() => browser.close());
+  const page = await browser.newPage();
+  page.on("pageerror", (error) => errors.push(String(error)));
+  page.on("dialog", (dialog) => dialog.accept());
+  const folder = name === "chrome" && env.DOVETAIL_SCREENSHOTS;
+  const deviceScaleFactor = folder ? 1.5 : 1;
+  await page.setViewport({ width: 1000, height: 780, deviceScaleFactor });
+  // Bob's first visit then finds the service worker already installed.
+  await page.goto(`${argv[2]}device.html?user=ann`);
+  await page.waitForSelector("body[data-cached]", WAIT);
+  await page.goto(argv[2]);
+  const devices = () =>
+    Promise.all([Device.in(page, "ann"), Device.in(page, "bob")]);
+  return {
+    browser,
+    page,
+    devices,
+    picture: (file) => folder && page.screenshot({ path: join(folder, file) }),
+    async checkNoErrors() {
+      for (const { frame } of await devices())
+        errors.push(await frame.$eval("#error", (it) => it.textContent));
+      assert.deepEqual(errors.filter(Boolean), []);
+    },
+  };
+}
+
+/** In Chromium, the site is unreachable meanwhile. */
+async function reloadOffline({ browser, page, devices }, name) {
+  const isWorker = (it) => it.type() === "service_worker";
+  const worker =
+    name === "chrome" &&
+    (await (await browser.waitForTarget(isWorker)).createCDPSession());
+  const cutOff = (offline) =>
+    worker &&
+    worker.send("Network.emulateNetworkConditions", {
+      offline,
+      latency: 0,
+      downloadThroughput: -1,
+      uploadThroughput: -1,
     });
-    // Bob's first visit then finds the service worker already installed.
-    await page.goto(`${argv[2]}device.html?user=ann`);
-    await page.waitForSelector("body[data-cached]", WAIT);
-    await page.goto(argv[2]);
-    const devices = () =>
-      Promise.all([Device.in(page, "ann"), Device.in(page, "bob")]);
-    let [ann, bob] = await devices();
-    const [first, second, third, ...rest] = await ann.items();
+  if (worker) await worker.send("Network.enable");
+  await cutOff(true);
+  await page.reload();
+  const reloaded = await devices();
+  await cutOff(false);
+  return reloaded;
+}
 
-    await bob.click("Online");
-    await bob.shows("#status", "Offline");
-    await ann.click(`Move ${second} up`);
-    await ann.add(added[0]);
-    await ann.click(`Delete ${third}`);
-    await ann.frame.type("#note", note[0]);
-    await bob.click(second);
-    await bob.add(added[1]);
-    await bob.frame.type("#note", note[1]);
-    await ann.shows("#status", "Synced");
-    await bob.shows("#status", "waiting");
-    if (env.DOVETAIL_SCREENSHOT && name === "chrome")
-      await page.screenshot({ path: env.DOVETAIL_SCREENSHOT });
+test("two users edit apart, are told of mistakes, and converge", async (t) => {
+  const site = await visit(t, "chrome");
+  let [ann, bob] = await site.devices();
+  await ann.shows("#invitations", "Cleo invites you");
+  await bob.shows("#lists", "1 to buy");
+  await bob.shows("#lists", "4 to buy");
+  await site.picture("home.png");
+  for (const device of [ann, bob]) {
+    await device.choose("#lists", "Weekend");
+    await device.shows("#items", "Coffee beans");
+  }
 
-    // Bob's edits and his switch outlast a reload; in Chromium, without the site.
-    await bob.frame.waitForSelector("body[data-cached]", WAIT);
-    const worker =
-      name === "chrome" &&
-      (await (
-        await browser.waitForTarget((it) => it.type() === "service_worker")
-      ).createCDPSession());
-    const cutOff = (offline) =>
-      worker &&
-      worker.send("Network.emulateNetworkConditions", {
-        offline,
-        latency: 0,
-        downloadThroughput: -1,
-        uploadThroughput: -1,
-      });
-    if (worker) await worker.send("Network.enable");
-    await cutOff(true);
-    await page.reload();
-    [ann, bob] = await devices();
-    await bob.shows("#note", note[1]);
-    assert.deepEqual(await bob.items(), [
-      first,
-      `+${second}`,
-      third,
-      ...rest,
-      added[1],
+  await bob.click("Online");
+  await bob.shows("#status", "Offline");
+  await ann.add("Basil");
+  await ann.click("Delete Sourdough bread");
+  await ann.frame.type("#note", "Dinner is on Friday. ");
+  await bob.click("Lemons");
+  await bob.add("Dark chocolate");
+  await bob.frame.type("#note", "The market closes at six. ");
+  await bob.enter("name", "\n");
+  await bob.shows("#name-mistake", "Enter a name");
+  await bob.enter("name", "Eggs");
+  await bob.enter("quantity", "120\n");
+  await bob.shows("#quantity-mistake", "from 1 to 99");
+  await bob.shows('[name="name"]', "Eggs");
+  await ann.shows("#status", "Synced");
+  await bob.shows("#status", "waiting");
+  await site.picture("web.png");
+
+  [ann, bob] = await reloadOffline(site, "chrome");
+  await bob.shows("#note", "The market");
+  await bob.shows("#items", "Dark chocolate");
+  await bob.click("Online");
+  for (const device of [ann, bob]) {
+    for (const text of ["Dinner", "market"]) await device.shows("#note", text);
+    for (const text of ["Basil", "Dark"]) await device.shows("#items", text);
+    await device.shows("#items", "Sourdough", false);
+    await device.shows(".count", "4 to buy");
+    await device.shows("#status", "Synced");
+    assert.deepEqual(await device.items(), [
+      "Oat milk, Added by Ann",
+      "+Lemons, Added by Bob",
+      "Coffee beans, Added by Bob",
+      "Basil, Added by Ann",
+      "Dark chocolate, Added by Bob",
     ]);
-    await cutOff(false);
+  }
+  await site.checkNoErrors();
+});
+
+for (const name of ["chrome", "firefox"]) {
+  test(`a guest is invited, removed, invited again and leaves in ${name}`, async (t) => {
+    const site = await visit(t, name);
+    let [ann, bob] = await site.devices();
+    const title = `<b>${name}</b>`;
+    await ann.shows("#lists", "Weekend");
+    await ann.enter("title", `${"x".repeat(41)}\n`);
+    await ann.shows("#title-mistake", "up to 40 characters");
+
+    await ann.click("Online");
+    await ann.enter("title", `${title}\n`);
+    await ann.add("<i>Tea</i>");
+    await ann.enter("guest", "Bob\n");
+    await ann.shows(".sharing", "Bob");
+    [ann, bob] = await reloadOffline(site, name);
+    await ann.click("Online");
+    await bob.choose("#invitations", title, ".accept");
+    await bob.choose("#lists", title);
+    await bob.shows("#items", "<i>Tea</i>");
+    await bob.add("Rice");
+    await ann.shows(".count", "2 to buy");
 
     await bob.click("Online");
+    await bob.add("Salt");
+    await ann.click("Remove Bob");
+    await ann.shows(".sharing", "Bob", false);
+    await ann.shows("#status", "Synced");
+    // A node may go on admitting him for so long.
+    await new Promise((wake) => setTimeout(wake, 5000));
+    await bob.click("Online");
+    await bob.shows(".denied", "no access");
+    await bob.shows("#refused", "1 change could not be saved");
+    await site.picture("removed.png");
+    assert.equal((await ann.items()).length, 2);
+
+    await ann.enter("guest", "bob\n");
+    await bob.click("All lists");
+    await bob.choose("#invitations", title, ".accept");
+    await ann.shows("#items", "Salt");
+    await bob.shows("#refused", "saved", false);
+
+    await bob.choose("#lists", title);
+    await bob.frame.click("#give-up");
+    await ann.shows(".sharing", "Bob", false);
+    await ann.frame.click("#give-up");
     for (const device of [ann, bob]) {
-      for (const text of added) await device.shows("#items", text);
-      for (const text of note) await device.shows("#note", text);
+      await device.shows("#lists", "Weekend");
+      await device.shows("#lists", title, false);
       await device.shows("#status", "Synced");
-      const items = await device.items();
-      assert.deepEqual(items.slice(0, -2), [`+${second}`, first, ...rest]);
     }
-    assert.deepEqual(await ann.items(), await bob.items());
-    await ann.click(second);
-    await bob.frame.waitForSelector(
-      `[aria-label="${second}"]:not(:checked)`,
-      WAIT,
-    );
-    assert.deepEqual(errors, []);
+    await site.checkNoErrors();
   });
 }

@@ -1,31 +1,44 @@
-// One user's device. The list is a JSON document, and the note a Yjs text.
+// One user's device: the login, the state of syncing, and the current screen.
+// cluster/setup.sh has the rules and schemas; there is no other backend.
 import { openEdge, type BrowserEdgeStatus } from "dovetail";
-import * as Y from "yjs";
 
-import { DovetailProvider } from "../yjs_provider.js";
-import { showList, type ShoppingList } from "./list.js";
+import { Account } from "./account.js";
+import { homeScreen } from "./home_screen.js";
+import { listScreen } from "./list_screen.js";
 import { NetworkSwitch } from "./network.js";
-import { bindTextArea } from "./note.js";
-import { element, report, showAvatar } from "./page.js";
+import { element, nameOf, onClick, report, Rows, showAvatar } from "./page.js";
+import { SharedList } from "./shared_list.js";
 
-// The cluster has the rule: grant 'user/*' read,list,write shopping '{h:$households}'
-const HOUSEHOLD = "{h:home}";
+const changes = (count: number): string =>
+  `${count} ${count === 1 ? "change" : "changes"}`;
 
-function showStatus({
-  connected,
-  needsLogin,
-  pending,
-  refused,
-}: BrowserEdgeStatus): void {
-  const changes = `${pending} ${pending === 1 ? "change" : "changes"}`;
-  let text = pending === 0 ? "Synced" : `Sending ${changes}…`;
-  if (!connected) {
-    text = needsLogin ? "Not logged in" : "Offline";
-    if (pending > 0) text += ` · ${changes} waiting`;
+function showStatus(status: BrowserEdgeStatus): void {
+  const waiting = status.pending - status.refused;
+  let text = waiting === 0 ? "Synced" : `Sending ${changes(waiting)}…`;
+  if (!status.connected) {
+    text = status.needsLogin ? "Not logged in" : "Offline";
+    if (waiting > 0) text += ` · ${changes(waiting)} waiting`;
   }
-  if (refused > 0) text += ` · ${refused} refused`;
   element("#status").textContent = text;
   element("#status").classList.toggle("synced", text === "Synced");
+  element("#refused").hidden = status.refused === 0;
+  element("#refused span").textContent =
+    `${changes(status.refused)} could not be saved.`;
+}
+
+/** The home screen has the empty tag. A reload returns to the same screen. */
+function showScreens(account: Account): void {
+  const key = `screen:${account.db.user}`;
+  const open = (tag = ""): void => {
+    sessionStorage.setItem(key, tag);
+    screens.show([tag]);
+  };
+  const screens = new Rows<string>(element("main"), String, (tag) =>
+    tag === ""
+      ? homeScreen(account, open)
+      : listScreen(account, new SharedList(account.db, tag), open),
+  );
+  open(sessionStorage.getItem(key) ?? "");
 }
 
 async function get(url: string): Promise<Response> {
@@ -51,7 +64,7 @@ async function cachePage(): Promise<void> {
 
 async function main(): Promise<void> {
   const user = new URLSearchParams(location.search).get("user") ?? "ann";
-  element("#user").textContent = user;
+  element("#user").textContent = nameOf(user);
   showAvatar(element("#avatar"), user);
   const network = new NetworkSwitch(user, element("#online"));
 
@@ -62,19 +75,16 @@ async function main(): Promise<void> {
       (await get(`token?user=${encodeURIComponent(user)}`)).text(),
     WebSocket: network.WebSocket,
   });
-  await db.subscribe("shopping", HOUSEHOLD);
   db.onStatus((status) => {
     showStatus(status);
     if (status.lostEdits === 0) return;
     report("An item that you changed had been deleted on another device.");
     db.dismissAll().catch(report);
   }, report);
-  showList(db.bucket("shopping").json<ShoppingList>(`${HOUSEHOLD}list`), user);
+  onClick(element("#refused button"), () => db.discardAll());
+  showScreens(await Account.open(db));
 
-  const note = new Y.Doc();
-  new DovetailProvider(note, db, "shopping", `${HOUSEHOLD}note`, report);
-  bindTextArea(note, element("#note"));
-  if (!(await caches.match(location.href))) await cachePage();
+  await cachePage();
   document.body.dataset.cached = "";
 }
 
