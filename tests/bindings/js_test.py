@@ -3,6 +3,7 @@
 import json
 import os
 import random
+import re
 import shutil
 import tempfile
 import threading
@@ -108,6 +109,38 @@ class Browser(Installed):
         example, = blocks("README.md", "js")
         (self.folder / "example.js").write_text(example)
         print(self.run_program("node", "bundlers.test.mjs"))
+
+
+class Manual(Installed):
+    def follow(self, page):
+        """Writes the page's files, and returns its `dovetail` commands."""
+        text = (ROOT / page).read_text()
+        for name, content in re.findall(
+                r"^`([\w./]+)`[^\n]*:\n\n```\w+\n(.*?)^```$", text, re.M | re.S):
+            (self.folder / name).parent.mkdir(exist_ok=True)
+            (self.folder / name).write_text(content)
+        return [line.replace("dovetail-local/ca", self.cluster.authority)
+                .replace("dovetail ", f"{BIN}/dovetail --node {self.nodes[0]} ", 1)
+                for line in "".join(blocks(page, "sh")).splitlines()
+                if line.startswith("dovetail ") and "-local " not in line + " "]
+
+
+class Tutorial(Manual):
+    def test_the_tutorial(self):
+        for command in self.follow("docs/tutorial.md"):
+            self.run_program("sh", "-c", command)
+        self.everywhere("schema", "show", "lists")
+        module = self.folder / "db.js"
+        module.write_text(
+            module.read_text().replace("ws://127.0.0.1:7301", self.urls[0]))
+        self.run_program("node", "tutorial.test.mjs")
+
+
+class Recipes(Manual):
+    def test_the_recipes(self):
+        self.set_up_sharing()
+        commands = self.follow("docs/recipes.md")
+        self.run_program("node", "recipes.test.mjs", *commands)
 
 
 class Benchmark(Installed):
