@@ -1,0 +1,133 @@
+// Under a schema, a coordinator needs the writes that a write builds on.
+#include "replica/schemas.h"
+
+#include <doctest/doctest.h>
+
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "crdt/json/edit.h"
+#include "crdt/json/schema_violation.h"
+#include "tests/edge/orders.h"
+
+namespace dovetail::replica {
+namespace {
+
+struct CheckedOrders : Orders {
+  CheckedOrders() {
+    auto schemas = std::make_shared<BucketSchemas>();
+    schemas->Add({"b", "",
+                  R"({"required":["n"],"properties":{"address":)"
+                  R"({"properties":{"zip":{"type":"integer"}}}}})"},
+                 nullptr);
+    auto buckets = std::make_shared<BucketDefaults>();
+    (*buckets)["b"].schemas = std::move(schemas);
+    for (uint32_t i = 0; i < cluster.size(); ++i)
+      cluster.at(i).HandleBuckets(buckets);
+  }
+
+  // As an edge prepares it that has `seen`.
+  Prepared Prepare(crdt::SessionWriter& writer, const crdt::Operation& change,
+                   const crdt::Leaf& seen) {
+    return writer.Prepare({change}, {kNowMs, 0}, {{change.object, seen}})
+        .value();
+  }
+  absl::Status Upload(const Prepared& write, uint32_t node,
+                      const Filter& passes = nullptr) {
+    WriteRequest upload{write.operations, write.id};
+    upload.offline.emplace();
+    return Await(cluster.Submit(node, upload, Cluster::W(1)), passes)
+        .body.status();
+  }
+};
+
+std::string KeywordOf(const absl::Status& status) {
+  return crdt::SchemaViolationOf(status).value().keyword;
+}
+
+TEST_CASE("Schemas: a coordinator fetches the parent of an edit, and checks") {
+  for (const std::string zip : {"1010", "null"}) {
+    CheckedOrders it;
+    it.WriteApart(JsonStep("set", "/address", "{}"), 0, 1);
+    crdt::SessionWriter writer = it.NewWriter();
+    const Fleet::Prepared edit = it.Prepare(
+        writer, JsonStep("set", "/address/zip", zip), it.EntriesAt(0));
+    CHECK_FALSE(it.Upload(edit, 1, Fleet::Only<>(1)).ok());
+    CHECK(it.TextAt(1) == kOrder);
+    const absl::Status status = it.Upload(edit, 1);
+    if (zip == "null") {
+      CHECK(KeywordOf(status) == "type");
+      it.ExpectEverywhere(R"({"address":{},"n":0})", 3);
+    } else {
+      CHECK(status == absl::OkStatus());
+      it.ExpectEverywhere(R"({"address":{"zip":1010},"n":0})", 4);
+    }
+  }
+}
+
+TEST_CASE("Schemas: an edit cannot remove a member that is still on its way") {
+  CheckedOrders it;
+  crdt::SessionWriter writer = it.NewWriter();
+  const Fleet::Prepared first =
+      it.Prepare(writer, JsonStep("set", "/n", "1"), it.EntriesAt(0));
+  crdt::JsonEdit removal;
+  removal.superseded = {first.id.first};
+  crdt::Operation edit = Op(crdt::Type::kJson, crdt::Verb::kEdit, "d");
+  edit.value = removal.Encode();
+  const Fleet::Prepared second = writer.Prepare({edit}, {kNowMs, 0}).value();
+
+  CHECK(KeywordOf(it.Upload(second, 1)) == "");
+  CHECK(it.Upload(first, 0) == absl::OkStatus());
+  CHECK(KeywordOf(it.Upload(second, 1)) == "required");
+  it.ExpectEverywhere(R"({"address":{"town":"Linz","zip":4020},"n":1})", 5);
+}
+
+crdt::ObservedToken TokenOfMember(Orders& it, const std::string& name) {
+  crdt::ObservedToken token{DeleteJson().object, {}, {}};
+  const crdt::Leaf entries = it.EntriesAt(0);
+  for (const crdt::Leaf::Entry& entry : entries.entries()) {
+    if (crdt::JsonOf(entry).name() == name)
+      token.leaves[crdt::Path()].dots = {entry.first};
+  }
+  return token;
+}
+
+TEST_CASE("Schemas: a token cannot name a required member instead of a root") {
+  for (crdt::Operation forged : {DeleteJson(), PutJson(R"({"n":5})")}) {
+    CheckedOrders it;
+    forged.observed = TokenOfMember(it, "n");
+    CHECK(KeywordOf(it.Try(forged)) == "required");
+    it.ExpectEverywhere(kOrder, 5);
+  }
+}
+
+TEST_CASE("Schemas: a resent TTL removes no required member") {
+  for (const std::string name : {"address", "n"}) {
+    CheckedOrders it;
+    it.cluster.Enable(kDefaultFeatures);
+    it.Run(absl::Seconds(5));   // until the nodes have compared their clocks
+    it.Write(PutJson(kOrder));  // its write time cancels the TTL
+    it.Deliver();
+    constexpr uint64_t kPassedMs = kNowMs - 60'000;
+    crdt::Operation expire = Op(crdt::Type::kJson, crdt::Verb::kExpireAt, "d");
+    expire.amount = kPassedMs;
+    const Fleet::Prepared once =
+        it.NewWriter()
+            .Prepare({PutJson(R"({"n":1})"), expire}, {kPassedMs - 1000, 0})
+            .value();
+    WriteRequest upload{once.operations, once.id};
+    upload.offline = OfflineInfo{
+        .lifetimes = {{.after_ms = kPassedMs, .final_ms = kPassedMs}},
+        .resent = ExpiringValues{{{expire.object, TokenOfMember(it, name)}}}};
+    CHECK(it.Await(it.cluster.Submit(0, upload, Cluster::W(3))).body.status() ==
+          absl::OkStatus());
+    CHECK(it.TextAt(0) == (name == "n" ? kOrder : R"({"n":0})"));
+  }
+}
+
+}  // namespace
+}  // namespace dovetail::replica
