@@ -330,7 +330,9 @@ test("on a full disk, another failure of the storage is reported", async (t) => 
     ),
   );
   fs.rmSync(join(disk, "x"));
-  await until(async () => /EDGE\.room/.test((await edge.status()).trouble));
+  // If the edge was still restarting, that fails, and so does status().
+  const trouble = () => edge.status().then((it) => it.trouble, String);
+  await until(async () => /EDGE\.room/.test(await trouble()));
   fs.rmdirSync(obstacle);
   // A restart that has already met the obstacle may fail one more call.
   await until(() => value.read().catch(() => false));
