@@ -54,7 +54,9 @@ async function countDuring(t, failures, rewrite) {
   const progress = async (some) => {
     const goals = some.map((it) => it.count + 2);
     const missing = () =>
-      some.map((it, i) => (it.hasCrashed ? 0 : Math.max(0, goals[i] - it.count)));
+      some.map((it, i) =>
+        it.hasCrashed ? 0 : Math.max(0, goals[i] - it.count),
+      );
     await until(() => {
       assert.deepEqual(errors, []);
       return !missing().some(Boolean);
@@ -131,3 +133,29 @@ test("it is not if replies leave before their commit is stored", async (t) => {
     text.replace("await this.#host.log?.write(this.#steps.splice(0));", early);
   await assert.rejects(countDuring(t, 14, rewrite), /lost/);
 });
+
+// Its first append reads and then writes in one transaction, which it keeps
+// open. The others wait until the browser aborts that or the tab resumes.
+const todo = "the first append of a leader does not commit at once";
+
+test(
+  "a leader that freezes as it takes over blocks no other tab",
+  { todo },
+  async (t) => {
+    const pause = "later.onsuccess = () => { debugger;";
+    const rewrite = (text) => text.replace("later.onsuccess = () => {", pause);
+    const [origin, user] = [await serve(t, { rewrite }), newUser()];
+    const open = () => newTab(t, browser, origin, user, { autoSync: false });
+    const [first, second] = [await open(), await open()];
+    const session = await second.createCDPSession();
+    await session.send("Debugger.enable");
+    const paused = new Promise((wake) => session.once("Debugger.paused", wake));
+    await first.close();
+    await paused;
+    const opening = open();
+    const opened = await Promise.race([opening, sleep(15_000)]);
+    await session.detach();
+    await opening;
+    assert.ok(opened);
+  },
+);
