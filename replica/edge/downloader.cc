@@ -112,9 +112,11 @@ absl::StatusOr<std::vector<NumberedAsk>> Downloader::Next(Now now) {
     if (entry.state != Subscriptions::State::kRefused) continue;
     appeal.ask.subscriptions.push_back(subscription);
   }
-  appeal_.pause = std::clamp(2 * appeal_.pause, options_.refused_pause_min,
-                             options_.refused_pause_max);
-  appeal_.due = now.steady + appeal_.pause;
+  // So the pauses double, however many more appeals are made on request.
+  appeal_.first_at = std::min(appeal_.first_at, now.steady);
+  appeal_.due = now.steady + std::min(now.steady - appeal_.first_at +
+                                          options_.refused_pause_min,
+                                      options_.refused_pause_max);
   calls.push_back(appeal);
   return calls;
 }
@@ -184,7 +186,7 @@ absl::Status Downloader::TakeRefusals(const FollowAsk& ask,
     allowed.erase(refused);
     if (std::ranges::binary_search(subscriptions_.active(), refused)) {
       appeal_.due = -absl::InfiniteDuration();
-      appeal_.pause = absl::ZeroDuration();
+      appeal_.first_at = absl::InfiniteDuration();
     }
     DOVETAIL_RETURN_IF_ERROR(subscriptions_.Refuse(refused, refusal.why));
   }

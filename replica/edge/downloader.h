@@ -94,7 +94,7 @@ class Downloader {
   struct Appeal {
     std::optional<NumberedAsk> asked;
     absl::Duration due = -absl::InfiniteDuration();
-    absl::Duration pause;   // after the last one
+    absl::Duration first_at = absl::InfiniteDuration();  // since a new refusal
     uint64_t answered = 0;  // the last call that was
   };
   // Writes saved before `place` are lost if `call` does not show them.
