@@ -176,6 +176,14 @@ class Calls(SharingCase):
         self.cli("revoke", *rule, "a")
         self.assertEqual(rules(), [("{l:$*}", "a", "none"),
                                    ("{l:$*}", "b", "read")])
+        for mistake in ("--if-member", "c"), ("--if-member", "a"):
+            done = self.cli("revoke", *rule[:-1], *mistake)
+            self.assertRegex(done.stderr, "still.* --if-member b")
+
+    def test_rights_corrects_a_name_that_no_user_has(self):
+        for who, advice in (("bob", "user/"), ("user/auth0|b", "auth0%7Cb")):
+            done = self.cli("rights", "--as", who, "read", "lists")
+            self.assertRegex(done.stdout, f"^no: .*{advice}")
 
     def test_grant_refuses_or_warns_of_rules_that_reach_too_far(self):
         for words, reason in (
@@ -206,6 +214,14 @@ class Edges(SharingCase):
         self.shows(bob, tag, "tea")
         harness.wait_until(lambda: item(self.db, tag, "2").read() == "milk",
                            "the refused write")
+
+    def test_syncs_do_not_put_off_the_next_retry(self):
+        tag = self.new_list()
+        bob = self.user_edge("bob", tag)
+        for _ in range(5):
+            self.assertRaises(dovetail.FailedPrecondition, bob.sync)
+        editors(self.db, tag).add("bob")
+        self.shows(bob, tag, "tea")
 
     def test_a_removal_and_a_new_invitation(self):
         tag, other = self.new_list("bob"), self.new_list("bob")

@@ -119,6 +119,21 @@ void WarnOfOverlaps(const replica::RightsPlace& place,
   }
 }
 
+// A mistyped condition names another rule, and leaves the real one in force.
+void WarnOfRemainingRules(const RightsChange& change,
+                          const std::vector<RightsRule>& rules,
+                          const Output& output) {
+  for (const RightsRule& rule : rules) {
+    if ((rule.rights & change.rights) != 0 &&
+        rule.place.who == change.place.who &&
+        rule.place.bucket == change.place.bucket &&
+        PartsOf(rule.place).keys == PartsOf(change.place).keys) {
+      output.error << "dovetail: warning: this rule still applies: "
+                   << RuleText(rule) << "\n";
+    }
+  }
+}
+
 // Shows the rule as it is after the change.
 Exit RunChange(Client& client, const RightsChange& change,
                const Output& output) {
@@ -130,6 +145,8 @@ Exit RunChange(Client& client, const RightsChange& change,
   if (change.give) {
     WarnOfSharedKeys(change.place, output);
     WarnOfOverlaps(change.place, *rules, output);
+  } else {
+    WarnOfRemainingRules(change, *rules, output);
   }
   for (const RightsRule& rule : *rules) {
     if (rule.place == change.place) Print(rule, output);
@@ -180,6 +197,8 @@ absl::StatusOr<Decision> DecideByMembership(
 absl::StatusOr<Decision> Decide(Client& client, const std::string& who,
                                 Right right, const crdt::ObjectId& object) {
   DOVETAIL_ASSIGN_OR_RETURN(const auto rules, client.Rights(net::ListRights()));
+  if (const auto valid = replica::CheckRightsPlace({who, "", ""}); !valid.ok())
+    return Decision{false, std::string(valid.message())};
   if (!replica::RightsOf(rules, who).may_connect())
     return Decision{false, absl::StrCat(who, " is denied")};
   if (absl::StartsWith(who, "admin/") || absl::StartsWith(who, "node/"))
