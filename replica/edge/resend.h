@@ -1,11 +1,12 @@
-// Expiry times that are sent again after a restore of the cluster.
+// Writes that are sent again after a restore of the cluster.
 //
-// By then the object may have expired and been recreated, by any writer. So a
+// By then an object may have expired and been recreated, by any writer. So a
 // resent time that has passed does not delete the whole object, but only the
 // values that the device knew it to cover. Unknown values stay.
 #ifndef DOVETAIL_REPLICA_EDGE_RESEND_H_
 #define DOVETAIL_REPLICA_EDGE_RESEND_H_
 
+#include <optional>
 #include <vector>
 
 #include "absl/status/status.h"
@@ -21,6 +22,13 @@ absl::Status RecordExpiringValues(crdt::StateView& state, PendingWrite& write);
 // `writes` are in the order in which they were made. What they add to an object
 // becomes part of the expiring values of the write that set its expiry time.
 absl::Status MarkResent(std::vector<LoggedWrite>& writes);
+
+// Under a schema, a node refuses a write that replaces a value which no owner
+// has. Returns the write without the values that the cluster has lost for good:
+// those that a node has written, and that `held` lacks. Edges send theirs
+// again. Nullopt if there are none, or if the write only removes them.
+std::optional<PendingWrite> WithoutLostValues(const PendingWrite& write,
+                                              const crdt::EventSet& held);
 
 }  // namespace dovetail::replica
 

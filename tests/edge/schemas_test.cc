@@ -18,7 +18,8 @@ namespace dovetail::replica {
 namespace {
 
 struct CheckedOrders : Orders {
-  CheckedOrders() {
+  CheckedOrders() { SetSchema(); }
+  void SetSchema() {
     auto schemas = std::make_shared<BucketSchemas>();
     schemas->Add({"b", "",
                   R"({"required":["n"],"properties":{"address":)"
@@ -84,6 +85,40 @@ TEST_CASE("Schemas: an edit cannot remove a member that is still on its way") {
   CHECK(it.Upload(first, 0) == absl::OkStatus());
   CHECK(KeywordOf(it.Upload(second, 1)) == "required");
   it.ExpectEverywhere(R"({"address":{"town":"Linz","zip":4020},"n":1})", 5);
+}
+
+TEST_CASE(
+    "Schemas: an edge's write returns although what it replaced is lost") {
+  const std::pair<crdt::Operation, std::string> cases[] = {
+      {PutJson(R"({"n":2})"), R"({"n":3})"},
+      {JsonStep("set", "/n", "2"),
+       R"({"address":{"town":"Linz","zip":4020},"n":3})"}};
+  for (const auto& [change, result] : cases) {
+    for (const bool was_safe : {false, true}) {
+      CAPTURE(was_safe);
+      CheckedOrders it;
+      it.Follow();
+      const std::vector<sim::SimDisk> backup = {
+          it.cluster.disk(0), it.cluster.disk(1), it.cluster.disk(2)};
+      it.Write(change.verb == crdt::Verb::kWrite ? PutJson(R"({"n":1})")
+                                                 : JsonStep("set", "/n", "1"));
+      it.Deliver();
+      it.Exchange();
+      it.link.HangUp();
+      it.till.Do(change, kNowMs + 60'000);
+      it.till.Do(JsonStep("set", "/n", "3"), kNowMs + 60'000);
+      if (was_safe) it.Exchange();
+      it.Restore(backup);
+      it.SetSchema();
+      for (int round = 0; round < 3; ++round) {
+        it.Exchange();
+        it.link.Run(absl::Seconds(60));
+      }
+      CHECK(it.till.counts().writes() == 0);
+      CHECK(it.TextAt(0) == result);
+      CHECK(it.TextOnEdge() == result);
+    }
+  }
 }
 
 crdt::ObservedToken TokenOfMember(Orders& it, const std::string& name) {
