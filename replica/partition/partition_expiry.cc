@@ -161,7 +161,11 @@ absl::StatusOr<std::vector<crdt::Operation>> Partition::TimesByBucket(
     const std::vector<bool>& not_observed, const Expired& expired,
     const ExpiryClock& clock) {
   std::vector<crdt::Operation> times;
-  if (clock.buckets == nullptr || clock.buckets->empty() || clock.now_ms == 0) {
+  const auto has_default = [&clock](const crdt::Operation& one) {
+    return DefaultTtlOf(*clock.buckets, one.object) > 0;
+  };
+  if (clock.buckets == nullptr || clock.buckets->empty() || clock.now_ms == 0 ||
+      std::ranges::none_of(operations, has_default)) {
     return times;
   }
   // Without write times, a default would also cover values that survive.

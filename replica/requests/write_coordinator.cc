@@ -62,7 +62,7 @@ void WriteCoordinator::Start(RequestId id, const RequestOptions& options,
   if (!set.ok()) return core_.Reply(id, set.status());
   const auto it = NewJob(id, *std::move(set), options, partition, request, now);
   Job& job = it->second;
-  job.Take(std::move(request));
+  job.Take(request);
   if (job.once && !job.is_upload &&
       NeedsCorrections(core_.Get(partition), *core_.buckets, job.operations))
     job.offline.emplace();

@@ -95,7 +95,7 @@ class WriteCoordinator final : public ShardPart {
   struct Job {
     explicit Job(ReplicaSet who) : set(std::move(who)) {}
 
-    void Take(WriteRequest request) {
+    void Take(WriteRequest& request) {
       operations = std::move(request.operations);
       expiry = request.expiry;
       once = request.id;

@@ -18,12 +18,14 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
+#include "absl/strings/str_join.h"
 #include "crdt/check.h"
 #include "net/wire/client_codec.h"
 #include "net/wire/cut_frames.h"
 #include "net/wire/frame.h"
 #include "net/wire/peer_codec.h"
 #include "replica/hash.h"
+#include "replica/schemas.h"
 #include "replica/shard/shard.h"
 #include "replica/store/rocks_storage.h"
 #include "src/redis/commands/command_table.h"
@@ -95,6 +97,24 @@ std::string Record(size_t number) {
   return text;
 }
 
+// Every field of a Record is required, and has a type and a bound.
+std::shared_ptr<const replica::BucketSchemas> SchemaOfRecords() {
+  std::vector<std::string> names;
+  std::vector<std::string> rules;
+  for (int i = 0; i < 20; ++i) {
+    names.push_back(absl::StrFormat(R"("field%02d")", i));
+    rules.push_back(names.back() +
+                    (i % 2 == 0 ? R"(:{"type":"string","maxLength":100})"
+                                : R"(:{"type":"integer","minimum":0})"));
+  }
+  const std::string text = absl::StrFormat(
+      R"({"additionalProperties":false,"required":[%s],"properties":{%s}})",
+      absl::StrJoin(names, ","), absl::StrJoin(rules, ","));
+  auto schemas = std::make_shared<replica::BucketSchemas>();
+  schemas->Add({"", "", text}, nullptr);
+  return schemas;
+}
+
 net::ClientOperation NativeOperation(const std::string& name,
                                      const std::string& key, size_t number) {
   const bool adds = name == "set-add";
@@ -161,7 +181,8 @@ Call MakeCall(const std::string& name, size_t keys, size_t first) {
 class ThreeNodes {
  public:
   ThreeNodes(const std::string& directory,
-             const std::vector<replica::IndexDefinition>& indexes) {
+             const std::vector<replica::IndexDefinition>& indexes,
+             const std::shared_ptr<const replica::BucketDefaults>& buckets) {
     options_.commands = &redis::Commands();
     for (uint32_t i = 0; i < kNodes; ++i) {
       Node& node = nodes_[i];
@@ -175,6 +196,7 @@ class ThreeNodes {
       node.shard->HandleFeatures(replica::FeatureSet::All());
       DOVETAIL_CHECK(node.shard->Open(now_).ok());
       node.shard->HandleIndexes(indexes, now_);
+      node.shard->HandleBuckets(buckets);
       for (uint32_t peer = 0; peer < kNodes; ++peer) {
         if (peer == i) continue;
         node.shard->HandlePeerUp(NodeId{peer}, now_, crdt::ActorId{peer + 1},
@@ -300,20 +322,25 @@ class ThreeNodes {
 int Main(const std::vector<std::string>& arguments) {
   const auto* const workload =
       std::ranges::find_if(kWorkloads, [&](const CountedWorkload& one) {
-        return (arguments.size() == 2 || arguments.size() == 3) &&
+        return (arguments.size() == 2 || arguments.size() == 4) &&
                arguments[0] == one.name;
       });
   if (workload == std::end(kWorkloads)) {
-    std::cerr
-        << "usage: dovetail-count WORKLOAD EMPTY_DIRECTORY [INDEXED_BUCKET]\n"
-           "The workloads use the bucket `bench`:";
+    std::cerr << "usage: dovetail-count WORKLOAD EMPTY_DIRECTORY "
+                 "[index|schema BUCKET]\n"
+                 "The workloads use the bucket `bench`:";
     for (const CountedWorkload& one : kWorkloads) std::cerr << ' ' << one.name;
     std::cerr << '\n';
     return 2;
   }
   std::vector<replica::IndexDefinition> indexes;
-  if (arguments.size() == 3) indexes.push_back({arguments[2], "/field07"});
-  ThreeNodes nodes(arguments[1], indexes);
+  const auto buckets = std::make_shared<replica::BucketDefaults>();
+  if (arguments.size() == 4 && arguments[2] == "schema") {
+    (*buckets)[arguments[3]].schemas = SchemaOfRecords();
+  } else if (arguments.size() == 4) {
+    indexes.push_back({arguments[3], "/field07"});
+  }
+  ThreeNodes nodes(arguments[1], indexes, buckets);
   std::vector<Call> calls;
   for (size_t i = 0; i < kOperations; i += kInFlight) {
     nodes.Execute(MakeCall(workload->prepared_by, workload->keys, i));

@@ -5,7 +5,8 @@
 
 Fails if a count is more than 3% above the one recorded in counts.json, or if a
 ratio of two exceeds its limit. WORKLOAD+bench runs with an index on the field
-that it changes, and WORKLOAD+other with an index in another bucket.
+that it changes, and WORKLOAD+other with an index in another bucket. With @ in
+place of +, that bucket has a schema instead.
 """
 
 import argparse
@@ -22,17 +23,23 @@ RECORD = Path(__file__).with_name("counts.json")
 WORKLOADS = ("read", "write", "set-add", "get", "set", "lpush", "counter-add",
              "record", "json-write", "json-patch", "json-read",
              "json-write+bench", "json-patch+bench", "json-write+other",
-             "write+other", "set-ttl", "set-expired")
+             "write+other", "set-ttl", "set-expired", "json-write@bench",
+             "json-patch@bench", "json-write@other", "write@other")
 RISE_MAX = 0.03
 RATIOS_MAX = (("json-write", "record", 3),
               ("json-write+bench", "json-write", 1.4),
               ("json-patch+bench", "json-patch", 1.4),
               ("json-write+other", "json-write", 1.02),
-              ("write+other", "write", 1.02))
+              ("write+other", "write", 1.02),
+              ("json-write@bench", "json-write", 1.4),
+              ("json-patch@bench", "json-patch", 1.4),
+              ("json-write@other", "json-write", 1.01),
+              ("write@other", "write", 1.01))
 
 
 def count(binaries: str, workload: str, profiles: str) -> dict[str, float]:
-    name, *indexed = workload.split("+")
+    name, *extra = workload.replace("+", " index ").replace(
+        "@", " schema ").split()
     with tempfile.TemporaryDirectory() as directory:
         profile = Path(profiles or directory, f"{workload}.callgrind")
         profile.parent.mkdir(parents=True, exist_ok=True)
@@ -40,7 +47,7 @@ def count(binaries: str, workload: str, profiles: str) -> dict[str, float]:
             ["valgrind", "--tool=callgrind", "--toggle-collect=*RunCounted*",
              f"--callgrind-out-file={profile}",
              os.path.join(binaries, "dovetail-count"), name, directory,
-             *indexed],
+             *extra],
             capture_output=True, text=True, check=False)
     collected = re.search(r"Collected : ([1-9]\d*)", done.stderr)
     if done.returncode != 0 or collected is None:
