@@ -135,7 +135,8 @@ std::string DescribeValue(const JsonEntry& entry) {
 absl::Status OmittedError() {
   return absl::UnavailableError(
       "this copy of the document is incomplete. If one of its edits was "
-      "discarded, subscribe to it and sync. If concurrent edits have made it "
+      "discarded, sync; the edge must subscribe to it. If concurrent edits "
+      "have made it "
       "too large to download, shrink it from a client, or replace it");
 }
 

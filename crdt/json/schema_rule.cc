@@ -154,7 +154,9 @@ Fault SchemaRule::CheckContainer(JsonKind kind, EndUser user) const {
   if (Fault fault = CheckType(*this, type, user)) return fault;
   if (user && is_author) return NotTheAuthor();
   if (is_atomic)
-    return Violation("x-atomic", "it must be written as an atomic value");
+    return Violation(
+        "x-atomic",
+        "it must be marked as atomic, as with Atomic() or --atomic");
   if (!choices.empty()) return NotAChoice(choices.front());
   return std::nullopt;
 }

@@ -209,8 +209,10 @@ absl::Status Gate::Check(Right right, absl::string_view bucket,
     return Refuse("inspect node data and status", HowToGrant(name, "'*'"));
   }
   const std::string place = crdt::Word(bucket);
-  return Refuse(absl::StrCat(name, " here (bucket ", place, ")"),
-                HowToGrant(name, place));
+  return Refuse(
+      absl::StrCat(right == Right::kBuckets ? "change settings" : name,
+                   " here (bucket ", place, ")"),
+      HowToGrant(name, place));
 }
 
 absl::Status Gate::Check(const ClientOperation& operation,
