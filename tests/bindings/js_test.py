@@ -115,14 +115,15 @@ class Manual(Installed):
     def follow(self, page):
         """Writes the page's files, and returns its `dovetail` commands."""
         text = (ROOT / page).read_text()
-        for name, content in re.findall(
-                r"^`([\w./]+)`[^\n]*:\n\n```\w+\n(.*?)^```$", text, re.M | re.S):
+        file = r"^`([\w./]+)`[^\n]*:\n\n```\w+\n(.*?)^```$"
+        for name, content in re.findall(file, text, re.M | re.S):
             (self.folder / name).parent.mkdir(exist_ok=True)
             (self.folder / name).write_text(content)
-        return [line.replace("dovetail-local/ca", self.cluster.authority)
-                .replace("dovetail ", f"{BIN}/dovetail --node {self.nodes[0]} ", 1)
-                for line in "".join(blocks(page, "sh")).splitlines()
-                if line.startswith("dovetail ") and "-local " not in line + " "]
+        script = "".join(blocks(page, "sh")).replace("dovetail-local/ca",
+                                                     self.cluster.authority)
+        return [f"{BIN}/dovetail --node {self.nodes[0]} {words}"
+                for words in re.findall(r"^dovetail (.*)", script, re.M)
+                if "start-local" not in words]
 
 
 class Tutorial(Manual):

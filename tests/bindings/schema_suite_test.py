@@ -98,9 +98,9 @@ class Comparison(ClusterCase):
             ["/usr/bin/python3", "-c", VALIDATE], input=json.dumps(cases),
             stdout=subprocess.PIPE, text=True, check=True).stdout)
         self.assertTrue(1000 < sum(map(sum, expected)) < 3000)
-        for number, ((schema, values), wanted) in enumerate(zip(cases, expected)):
+        for number, (schema, values) in enumerate(cases):
             self.assertEqual(self.verdicts(schema, values, number % 2 == 1),
-                             wanted, (schema, values))
+                             expected[number], (schema, values))
 
 
 main()

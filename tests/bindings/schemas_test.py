@@ -46,7 +46,7 @@ MISTAKES = [
     (lambda it: it.remove("/title"), "/title", "required"),
     (save_lines, "/lines", "type")]
 MISTAKES_OF_USERS = [
-    (lambda it: it.write({**TEA, "createdBy": "bob"}), "/createdBy", "x-author"),
+    (lambda it: it.write({**TEA, "createdBy": "b"}), "/createdBy", "x-author"),
     (lambda it: it.set("/createdBy", "bob"), "/createdBy", "x-author"),
     (lambda it: it.write({**TEA, "price": 0}), "/price", "readOnly"),
     (lambda it: it.set("/price", 0), "/price", "readOnly"),
@@ -107,8 +107,9 @@ class Writes(SchemaCase):
             for change, *why in MISTAKES + MISTAKES_OF_USERS * is_user:
                 self.is_refused(lambda: change(item), *why)
             for has_condition in {False, db in clients + users}:
-                self.is_refused(lambda: in_batch(db, bucket, key, has_condition),
-                                "/lines", "type")
+                self.is_refused(
+                    lambda: in_batch(db, bucket, key, has_condition),
+                    "/lines", "type")
             if db in clients + users:
                 self.is_refused(lambda: exactly_once(db, bucket, key),
                                 "/lines", "type")
@@ -228,10 +229,10 @@ class Commands(SchemaCase):
         tried = self.fails("schema", "check", bucket, file, "--prefix", "item/")
         self.assertIn("3 checked, 2 invalid", tried)
         self.set_schema(bucket, ITEM, "--prefix", "item/")
-        lines = self.cli("--json", "schema", "check", bucket, check=False).stdout
+        done = self.cli("--json", "schema", "check", bucket, check=False)
+        found = map(json.loads, done.stdout.splitlines())
         self.assertEqual(
-            {it["key"]: it["pointer"] for it in map(json.loads,
-                                                    lines.splitlines())},
+            {it["key"]: it["pointer"] for it in found},
             {"{t}item/bad": "/lines", "item/count": ""})
         keys.json("{t}item/bad").write(TEA)
         keys.counter("item/count").delete()

@@ -17,7 +17,12 @@ from pathlib import Path
 from typing import Any, Iterator
 
 from cluster import Cluster, ClusterError
-from web_cluster import ROOT, build_shopping_list, install_package, open_web_ports
+from web_cluster import (
+    ROOT,
+    build_shopping_list,
+    install_package,
+    open_web_ports,
+)
 
 USERS = ("ann", "bob", "cleo")
 SETUP = ROOT / "src/js/examples/shopping/cluster"
@@ -84,7 +89,8 @@ def add_lists(cluster: Cluster) -> None:
     for number, (title, people, items) in enumerate(LISTS):
         owner, *members = people
         tag = f"{{l:{owner}:{number}}}"
-        run("json", "write", "lists", tag + "info", json.dumps({"title": title}))
+        run("json", "write", "lists", tag + "info",
+            json.dumps({"title": title}))
         for at, (name, quantity, author) in enumerate(items):
             run("json", "write", "lists", f"{tag}item/{at}", json.dumps({
                 "name": name, "quantity": quantity, "done": False,

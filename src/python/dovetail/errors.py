@@ -53,7 +53,7 @@ class InvalidArgument(NoEffect, ValueError):
 
     @property
     def keyword(self) -> str | None:
-        """The keyword that has refused it. None unless a schema is the cause."""
+        """The keyword that has refused it, or None if no schema has."""
         return violation_in(str(self))[1]
 
 
