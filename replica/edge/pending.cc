@@ -220,10 +220,6 @@ absl::Status PendingLog::SetState(LoggedWrite& logged,
   PendingWrite changed = logged.write;
   changed.state = state;
   changed.refusal = refusal;
-  return Replace(logged, std::move(changed));
-}
-
-absl::Status PendingLog::Replace(LoggedWrite& logged, PendingWrite changed) {
   const std::string encoded = changed.Encode();
   // It replaces a row. A full disk must not hide why an upload was refused.
   WriteBatch batch;
@@ -231,7 +227,7 @@ absl::Status PendingLog::Replace(LoggedWrite& logged, PendingWrite changed) {
   batch.Put(Family::kLog, PendingKey(logged.place), encoded);
   DOVETAIL_RETURN_IF_ERROR(storage_.Commit(batch, CommitMode::kWritten));
   Count(logged.write.state, logged.bytes, -1);
-  Count(changed.state, encoded.size(), 1);
+  Count(state, encoded.size(), 1);
   logged.bytes = encoded.size();
   logged.write = std::move(changed);
   return absl::OkStatus();

@@ -127,13 +127,11 @@ class PendingLog {
   absl::Status Scan(uint64_t from,
                     absl::FunctionRef<bool(LoggedWrite&&)> visit);
 
-  // These take a write as the log has it. None waits for the disk: what a
+  // Both take a write as the log has it. Neither waits for the disk: what a
   // power failure brings back is sent once more.
   absl::Status Remove(const std::vector<LoggedWrite>& safe);
   absl::Status SetState(LoggedWrite& logged, PendingWrite::State state,
                         const absl::Status& refusal);
-  // Requires: `changed` has the same ID, objects and lifetimes.
-  absl::Status Replace(LoggedWrite& logged, PendingWrite changed);
 
   // What to send with that write now.
   OfflineInfo OfflineInfoOf(const LoggedWrite& logged) const;

@@ -10,7 +10,6 @@
 #include "crdt/check.h"
 #include "crdt/delta.h"
 #include "crdt/hooks.h"
-#include "crdt/json/edit.h"
 #include "replica/edge/observe.h"
 #include "replica/edge/overlay.h"
 
@@ -99,36 +98,6 @@ absl::Status MarkResent(std::vector<LoggedWrite>& writes) {
     }
   }
   return absl::OkStatus();
-}
-
-std::optional<PendingWrite> WithoutLostValues(const PendingWrite& write,
-                                              const crdt::EventSet& held) {
-  const auto is_lost = [&held](crdt::Dot dot) {
-    return crdt::KindOf(dot.actor) == crdt::ActorKind::kNode &&
-           !held.Contains(dot);
-  };
-  PendingWrite kept = write;
-  size_t lost = 0;
-  for (crdt::Operation& one : kept.operations) {
-    if (one.object.type != crdt::Type::kJson) continue;
-    if (one.verb == crdt::Verb::kEdit) {
-      absl::StatusOr<crdt::JsonEdit> edit = crdt::JsonEdit::Decode(one.value);
-      if (!edit.ok()) return std::nullopt;
-      lost += std::erase_if(edit->superseded, is_lost);
-      one.value = edit->Encode();
-    } else if (one.observed && one.observed->leaves.contains(crdt::Path())) {
-      lost += std::erase_if(one.observed->leaves[crdt::Path()].dots, is_lost);
-      if (one.observed->leaves[crdt::Path()].dots.empty())
-        one.observed->leaves.erase(crdt::Path());
-    }
-  }
-  const absl::StatusOr<crdt::Delta> before = DeltaOf(write);
-  const absl::StatusOr<crdt::Delta> after = DeltaOf(kept);
-  if (lost == 0 || !before.ok() || !after.ok() ||
-      before->events != after->events ||
-      before->leaves.size() != after->leaves.size())
-    return std::nullopt;
-  return kept;
 }
 
 }  // namespace dovetail::replica

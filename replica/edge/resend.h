@@ -1,12 +1,11 @@
-// Writes that are sent again after a restore of the cluster.
+// Expiry times that are sent again after a restore of the cluster.
 //
-// By then an object may have expired and been recreated, by any writer. So a
+// By then the object may have expired and been recreated, by any writer. So a
 // resent time that has passed does not delete the whole object, but only the
 // values that the device knew it to cover. Unknown values stay.
 #ifndef DOVETAIL_REPLICA_EDGE_RESEND_H_
 #define DOVETAIL_REPLICA_EDGE_RESEND_H_
 
-#include <optional>
 #include <vector>
 
 #include "absl/status/status.h"
@@ -22,13 +21,6 @@ absl::Status RecordExpiringValues(crdt::StateView& state, PendingWrite& write);
 // `writes` are in the order in which they were made. What they add to an object
 // becomes part of the expiring values of the write that set its expiry time.
 absl::Status MarkResent(std::vector<LoggedWrite>& writes);
-
-// Under a schema, a node refuses a write that replaces a value which no owner
-// has. Returns the write without the values that the cluster has lost for good:
-// those that a node has written, and that `held` lacks. Edges send theirs
-// again. Nullopt if there are none, or if the write only removes them.
-std::optional<PendingWrite> WithoutLostValues(const PendingWrite& write,
-                                              const crdt::EventSet& held);
 
 }  // namespace dovetail::replica
 

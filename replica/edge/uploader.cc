@@ -5,9 +5,7 @@
 #include <utility>
 
 #include "crdt/check.h"
-#include "crdt/json/schema_violation.h"
 #include "replica/edge/overlay.h"
-#include "replica/edge/resend.h"
 #include "replica/hash.h"
 #include "replica/maybe.h"
 #include "replica/retry_after.h"
@@ -32,12 +30,8 @@ RequestOptions Uploader::OptionsFor(Goal goal) {
   return options;
 }
 
-Uploader::Uploader(PendingLog& log, const Subscriptions& subscriptions,
-                   const UploadOptions& options)
-    : log_(log),
-      subscriptions_(subscriptions),
-      options_(options),
-      pause_(options.pause_min) {}
+Uploader::Uploader(PendingLog& log, const UploadOptions& options)
+    : log_(log), options_(options), pause_(options.pause_min) {}
 
 void Uploader::OnConnected(uint32_t partitions, absl::Duration now) {
   partitions_ = partitions;
@@ -314,27 +308,8 @@ bool Uploader::HavePredecessorsArrived(const Upload& upload) const {
   });
 }
 
-bool Uploader::Amend(Upload& logged, const absl::Status& why,
-                     absl::Duration now) {
-  const auto violation = crdt::SchemaViolationOf(why);
-  if (!violation || !violation->keyword.empty()) return false;
-  const FollowCursor& cursor =
-      subscriptions_.CursorOf(PartitionOfWrite(logged.write));
-  if (cursor.compares) return false;
-  std::optional<PendingWrite> amended =
-      WithoutLostValues(logged.write, cursor.shown);
-  if (!amended) return false;
-  amended->state = State::kWaiting;
-  amended->refusal = absl::OkStatus();
-  NoteTrouble(log_.Replace(logged, *std::move(amended)), now);
-  pass_.sent_remedy = true;  // for those that were refused behind it
-  ComeAgain(now);
-  return true;
-}
-
 bool Uploader::OnFailed(Goal goal, Upload& logged, const absl::Status& why,
                         absl::Duration now) {
-  if (Amend(logged, why, now)) return false;
   // The node's region may have no replicas, which is no fault of the write.
   if (IsRefusedWrite(why) && goal != Goal::kRegion) {
     // Progress: the next pass gets beyond it.

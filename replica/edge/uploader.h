@@ -31,7 +31,6 @@
 #include "absl/types/span.h"
 #include "replica/edge/pending.h"
 #include "replica/edge/refusals.h"
-#include "replica/edge/subscriptions.h"
 #include "replica/edge/upload_order.h"
 #include "replica/request.h"
 #include "replica/session_token.h"
@@ -62,9 +61,8 @@ struct UploadCall {
 // `now` is a steady time.
 class Uploader {
  public:
-  // The references must outlive it.
-  Uploader(PendingLog& log, const Subscriptions& subscriptions,
-           const UploadOptions& options);
+  // `log` must outlive it.
+  Uploader(PendingLog& log, const UploadOptions& options);
 
   // There is a new connection. Calls of before get no answer any more.
   void OnConnected(uint32_t partitions, absl::Duration now);
@@ -141,8 +139,6 @@ class Uploader {
   void Launch(ByGoal uploads);
   void Park(const PendingWrite& write, absl::Duration now);
   PartitionId PartitionOfWrite(const PendingWrite& write) const;
-  // Returns whether it could take the cause of a refusal out of the write.
-  bool Amend(Upload& logged, const absl::Status& why, absl::Duration now);
   // Returns whether fewer nodes might take the write.
   bool OnFailed(Goal goal, Upload& logged, const absl::Status& why,
                 absl::Duration now);
@@ -153,7 +149,6 @@ class Uploader {
   void NoteArrived(const PendingWrite& write, absl::Duration now);
 
   PendingLog& log_;
-  const Subscriptions& subscriptions_;
   const UploadOptions options_;
   uint32_t partitions_ = 1;
   bool has_regions_ = false;

@@ -32,8 +32,7 @@ struct Device {
   absl::Status Start() {
     DOVETAIL_ASSIGN_OR_RETURN(storage, disk->Open());
     mirror = std::make_unique<replica::Mirror>(*storage, options);
-    uploader = std::make_unique<replica::Uploader>(
-        mirror->pending(), mirror->subscriptions(), upload);
+    uploader = std::make_unique<replica::Uploader>(mirror->pending(), upload);
     DOVETAIL_RETURN_IF_ERROR(mirror->Open());
     downloader = std::make_unique<replica::Downloader>(*mirror, download);
     return absl::OkStatus();

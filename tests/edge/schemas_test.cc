@@ -87,8 +87,9 @@ TEST_CASE("Schemas: an edit cannot remove a member that is still on its way") {
   it.ExpectEverywhere(R"({"address":{"town":"Linz","zip":4020},"n":1})", 5);
 }
 
-TEST_CASE(
-    "Schemas: an edge's write returns although what it replaced is lost") {
+// It stays refused, because no node can check it; see docs/decisions.md.
+TEST_CASE("Schemas: an edge's write returns although what it replaced is lost" *
+          doctest::should_fail()) {
   const std::pair<crdt::Operation, std::string> cases[] = {
       {PutJson(R"({"n":2})"), R"({"n":3})"},
       {JsonStep("set", "/n", "2"),

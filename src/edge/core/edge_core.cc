@@ -49,7 +49,7 @@ absl::Status EdgeCore::Open(ChangeSettings change,
     state_.SaveCluster();
   }
   state_.uploader.emplace(
-      mirror.pending(), mirror.subscriptions(),
+      mirror.pending(),
       replica::UploadOptions{.gateways = state_.settings.nodes.size()});
   state_.downloader.emplace(mirror, download);
   return absl::OkStatus();
