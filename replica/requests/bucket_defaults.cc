@@ -103,18 +103,19 @@ BucketProperties Strictest(const ShardCore& core, PartitionId partition,
 
 absl::Status ApplyToWrite(const ShardCore& core, const WriteRequest& write,
                           RequestOptions& options) {
-  std::set<std::string> buckets;
+  if (write.operations.empty()) return absl::OkStatus();
+  const crdt::ObjectId& first = write.operations.front().object;
+  std::set<std::string> buckets;  // stays empty for most, which use only one
   for (const crdt::Operation& operation : write.operations) {
     const std::string& bucket = operation.object.bucket;
-    buckets.insert(bucket);
+    if (bucket != first.bucket) buckets.insert({first.bucket, bucket});
     if (write.offline && write.offline->was_refused) continue;
     DOVETAIL_RETURN_IF_ERROR(CheckSize(PropertiesIn(core, bucket), operation));
   }
-  if (buckets.size() == 1) {
-    Fill(PropertiesIn(core, *buckets.begin()), options);
-  } else if (buckets.size() > 1) {
-    const crdt::ObjectId& object = write.operations.front().object;
-    Fill(Strictest(core, core.PartitionOf(object.bucket, object.key), buckets),
+  if (buckets.empty()) {
+    Fill(PropertiesIn(core, first.bucket), options);
+  } else {
+    Fill(Strictest(core, core.PartitionOf(first.bucket, first.key), buckets),
          options);
   }
   return absl::OkStatus();
