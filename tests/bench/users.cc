@@ -58,15 +58,21 @@ class UserDevice final : private internal::EdgeHost {
     DOVETAIL_CHECK(core_.Execute(replica::WriteRequest{{write}}, {}).ok());
   }
 
-  // The guest may subscribe before the invitation has arrived.
-  void ShareList(const std::string& tag, const std::string& subject,
-                 UserDevice& guest) {
+  void Invite(const std::string& tag, const std::string& subject,
+              UserDevice& guest) {
     Mutation invite;
     invite.object = {"lists", tag + "editors", Type::kRemoveSet};
     invite.verb = crdt::Verb::kAdd;
     invite.elements = {subject};
     DOVETAIL_CHECK(core_.Execute(replica::WriteRequest{{invite}}, {}).ok());
-    DOVETAIL_CHECK(guest.core_.Subscribe({"lists", tag}).ok());
+    guest.invitations_.push_back(tag);
+  }
+
+  // Returns whether there were any.
+  bool AcceptInvitations() {
+    for (const std::string& tag : invitations_)
+      DOVETAIL_CHECK(core_.Subscribe({"lists", tag}).ok());
+    return !std::exchange(invitations_, {}).empty();
   }
 
   EdgeStatus status() { return internal::StatusOf(core_.state()); }
@@ -92,6 +98,7 @@ class UserDevice final : private internal::EdgeHost {
 
   Site& site_;
   internal::Login login_;
+  std::vector<std::string> invitations_;
   sim::SimDisk disk_;
   sim::SimStorage storage_{disk_};
   internal::EdgeCore core_{*this, storage_, {}};
@@ -106,10 +113,17 @@ void ReportUsers(Site& site,
     const bool is_ready =
         !status.connected_to.empty() && status.trouble.ok() &&
         status.pending() + status.partitions_behind == 0 &&
-        std::ranges::all_of(status.subscriptions,
-                            [](const auto& it) { return it.refusal.ok(); });
+        std::ranges::all_of(status.subscriptions, [](const auto& it) {
+          return it.held == Held::kWhole;
+        });
     ready += is_ready ? 1 : 0;
     received += status.received_objects;
+  }
+  // Not earlier: the first users connect minutes before the last, and would
+  // pause as long after a refusal.
+  if (ready == devices.size()) {
+    for (const auto& device : devices)
+      ready -= device->AcceptInvitations() ? 1 : 0;
   }
   absl::PrintF("%d %d\n", ready, received);
   std::fflush(stdout);
@@ -136,8 +150,8 @@ int main(int argc, char** argv) {
   for (uint32_t i = 0; i < count; ++i) {
     for (uint32_t list = 1; list <= 3; ++list) {
       const uint32_t guest = (i + list) % count;
-      devices[i]->ShareList(absl::StrCat("{l:user", i, ":", list, "}"),
-                            absl::StrCat("user", guest), *devices[guest]);
+      devices[i]->Invite(absl::StrCat("{l:user", i, ":", list, "}"),
+                         absl::StrCat("user", guest), *devices[guest]);
     }
   }
   dovetail::ReportUsers(site, devices);
