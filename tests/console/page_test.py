@@ -179,7 +179,7 @@ class Page(ConsoleCase):
         self.everywhere("schema", "show", "checked")
         self.open("data")
         self.page.wait_for("item/", "summary")
-        self.page.execute_script('document.querySelector("summary").click()')
+        self.page.each("td summary", "it.click()")
         self.page.wait_for('"description": "<b>Tea</b>"', "details")
         self.page.check_layouts("schemas")
 
