@@ -1,6 +1,7 @@
 """Health reports what the nodes know, and its commands end the findings."""
 
 import os
+import re
 import shutil
 import signal
 import subprocess
@@ -10,6 +11,7 @@ from console_case import BIN, main
 from cluster import Place, free_port
 from reissue import DAY, HOUR, other_authority, reissue
 from scenario import Scenario
+import harness
 import verify
 
 
@@ -123,8 +125,9 @@ class Full(Scenario):
         trusted = Path(c.identity).read_text()
         reissue(c.identity, other_authority(self.folder), age=0, left=90 * DAY)
         self.finding("untrusted_certificate", "degraded")
-        self.assertRegex(self.attempt("cluster health --can-stop b").stdout,
-                         "(?s)^no: .*TLS")
+        # Another node may have reported it before b has.
+        harness.wait_until(lambda: re.match("(?s)no: .*TLS", self.attempt(
+            "cluster health --can-stop b").stdout), "b's own report")
         self.cluster.kill(b)
         self.launch(b)
         self.hold(lambda: "untrusted_certificate" in self.kinds(), 15)
