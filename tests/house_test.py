@@ -298,6 +298,14 @@ class TallyTest(unittest.TestCase):
             ("c", "notrun", '<skipped message="SKIP_RETURN_CODE=77"/>'),
             ("d", "notrun", '<skipped message="Unable to find executable"/>')))
 
+    def test_the_end_of_a_failed_tests_output_is_repeated(self):
+        lines = "".join(f"line {n}\n" for n in range(100))
+        output, = tally.failure_output("<testsuite>" + "".join(
+            CASE.format(name, status, f"<system-out>{lines}</system-out>")
+            for name, status in (("a", "run"), ("b", "fail")))
+            + "</testsuite>")
+        self.assertRegex(output, r"(?s)^b:\s+line 90\n.*line 99$")
+
 
 if __name__ == "__main__":
     unittest.main()

@@ -41,19 +41,29 @@ def durations(report_xml):
             for case in ElementTree.fromstring(report_xml).iter("testcase")]
 
 
+def failure_output(report_xml: str) -> list[str]:
+    """The end of each failed test's output, for logs that are cut short."""
+    return [f"{case.get('name')}:" + "".join(
+        f"\n    {line[:200]}" for line in
+        case.findtext("system-out", "").strip().splitlines()[-10:])
+        for case in ElementTree.fromstring(report_xml).iter("testcase")
+        if case.get("status") == "fail"]
+
+
 def read(report, ctest_status):
-    """Returns (passed, failed, skipped, durations) of one run of ctest."""
+    """Returns (passed, failed, skipped, durations, the output of failed tests)
+    of one run of ctest."""
     try:
         with open(report, encoding="utf-8", errors="replace") as file:
             xml = file.read()
         passed, failed, skipped = tally(xml)
     except (OSError, ElementTree.ParseError) as error:
         print(f"no report of the tests: {error}")
-        return [], [("ctest", "no report")], [], []
+        return [], [("ctest", "no report")], [], [], []
     # ctest can fail for reasons that no single test shows.
     if int(ctest_status) != 0 and not failed:
         failed.append(("ctest", f"exit status {ctest_status}"))
-    return passed, failed, skipped, durations(xml)
+    return passed, failed, skipped, durations(xml), failure_output(xml)
 
 
 def main():
@@ -62,7 +72,8 @@ def main():
     parser.add_argument("runs", nargs="+")
     options = parser.parse_args()
     runs = map(read, options.runs[::2], options.runs[1::2])
-    passed, failed, skipped, times = (sum(part, []) for part in zip(*runs))
+    passed, failed, skipped, times, outputs = (
+        sum(part, []) for part in zip(*runs))
     if not passed and not failed:
         failed.append(("ctest", "no test was run"))
     print("\nSlowest tests:")
@@ -73,6 +84,8 @@ def main():
               "./dev test --full runs them")
     for name, why in skipped:
         print(f"SKIPPED: {name} ({why})")
+    for output in outputs[:5]:
+        print(output)
     for name, why in failed:
         print(f"FAILED: {name} ({why})")
     print(verdict(passed, failed, skipped))
