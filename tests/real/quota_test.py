@@ -23,6 +23,7 @@ def await_usage(site, machine, bucket, objects, size):
 
 def usage_and_clear(site):
     site.found(*"abcd")  # no node has every partition
+    site.run("a", "bucket usage b --json", '"objects":0')  # just started
     bulk.execute(site, "a", bulk.writes(
         bulk.keys(1000, "p") + bulk.keys(5000, "q"), 500))
     bulk.execute(site, "a", bulk.writes(bulk.keys(200), 20_000, "bb"))

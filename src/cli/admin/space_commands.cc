@@ -70,12 +70,14 @@ absl::StatusOr<Quotas> FindBuckets(const std::vector<MemberClient>& nodes,
   return quotas;
 }
 
+using BucketSizes = std::map<std::string, replica::BucketSize>;
+
 // The sums over all nodes, measured from now on.
-absl::StatusOr<std::map<std::string, replica::BucketSize>> MeasureOn(
-    const std::vector<MemberClient>& nodes,
-    const std::vector<std::string>& buckets, const Output& output) {
+absl::StatusOr<BucketSizes> MeasureOn(const std::vector<MemberClient>& nodes,
+                                      const std::vector<std::string>& buckets,
+                                      const Output& output) {
   const absl::Duration began = net::SteadyNow();
-  std::map<std::string, replica::BucketSize> sums;
+  BucketSizes sums;
   std::vector<std::vector<std::string>> pending(nodes.size(), buckets);
   ProgressLog log;
   for (size_t left = nodes.size() * buckets.size(); left > 0;) {
@@ -104,6 +106,22 @@ absl::StatusOr<std::map<std::string, replica::BucketSize>> MeasureOn(
     if (left > 0) absl::SleepFor(kSpacePollPeriod);
   }
   return sums;
+}
+
+// A node notices only once a second that its partitions have become complete.
+absl::StatusOr<BucketSizes> MeasureCompletePartitions(
+    const std::vector<MemberClient>& nodes,
+    const std::vector<std::string>& buckets, const Output& output) {
+  const auto measure = [&]() -> absl::StatusOr<BucketSizes> {
+    DOVETAIL_ASSIGN_OR_RETURN(BucketSizes sums,
+                              MeasureOn(nodes, buckets, output));
+    if (std::ranges::all_of(
+            sums, [](const auto& it) { return it.second.partitions > 0; }))
+      return sums;
+    return absl::UnavailableError(
+        "no reachable node has a complete partition yet");
+  };
+  return Patiently(measure(), measure);
 }
 
 void PrintUsage(const std::string& bucket, const replica::BucketSize& size,
@@ -165,11 +183,9 @@ absl::Status ShowUsage(Client& client, const std::string& only,
     for (; next != quotas.end() && page.size() < net::kBucketSizesPerCall;
          ++next)
       page.push_back(next->first);
-    DOVETAIL_ASSIGN_OR_RETURN(const auto sums, MeasureOn(nodes, page, output));
+    DOVETAIL_ASSIGN_OR_RETURN(const BucketSizes sums,
+                              MeasureCompletePartitions(nodes, page, output));
     for (const auto& [bucket, sum] : sums) {
-      if (sum.partitions == 0)
-        return absl::UnavailableError(
-            "no reachable node has a complete partition yet");
       PrintUsage(bucket, sum.ScaledTo(cluster.ring->partitions()),
                  quotas.at(bucket), output);
     }
