@@ -30,6 +30,27 @@ function increment(tab) {
   globalThis.running = run().catch((error) => console.log(`failed ${error}`));
 }
 
+async function keysOfLog() {
+  const [{ name }] = await indexedDB.databases();
+  const wait = (request) =>
+    new Promise((got) => (request.onsuccess = () => got(request.result)));
+  const database = await wait(indexedDB.open(name));
+  const log = await wait(
+    database.transaction("log").objectStore("log").getAll(),
+  );
+  database.close();
+  return {
+    firstWithData: log.find((it) => it.parts.length > 0).sequence,
+    last: log.at(-1).sequence,
+  };
+}
+
+async function fillAndSync() {
+  for (let i = 0; i < 10; ++i)
+    await notes.register(mine).write("x".repeat(100_000));
+  await db.sync();
+}
+
 async function countDuring(t, failures, rewrite) {
   const origin = await serve(t, { rewrite });
   const user = newUser();
@@ -97,17 +118,11 @@ async function countDuring(t, failures, rewrite) {
   await settle();
   for (const { page } of tabs)
     await page.evaluate(() => ((globalThis.stops = true), running));
-  const { count, first } = await tabs[0].page.evaluate(async () => {
+  const count = await tabs[0].page.evaluate(async () => {
     await db.sync();
-    const [{ name }] = await indexedDB.databases();
-    const wait = (request) =>
-      new Promise((got) => (request.onsuccess = () => got(request.result)));
-    const log = (await wait(indexedDB.open(name)))
-      .transaction("log")
-      .objectStore("log");
-    const first = await wait(log.getKey(IDBKeyRange.lowerBound(0)));
-    return { count: Number(await notes.counter(mine).read()), first };
+    return Number(await notes.counter(mine).read());
   });
+  const { firstWithData } = await tabs[0].page.evaluate(keysOfLog);
   const stored = (await newClient(t)).bucket("notes", { r: "all" });
   const names = await stored.set(`{u:${user}}`).read();
   assert.deepEqual(errors, []);
@@ -118,7 +133,10 @@ async function countDuring(t, failures, rewrite) {
   );
   assert.equal(Number(await stored.counter(`{u:${user}}`).read()), names.size);
   assert.equal(count, names.size);
-  assert.ok(first > 0 || failures < 100, "the log was never compacted");
+  assert.ok(
+    firstWithData > 10 || failures < 100,
+    "the log was never compacted",
+  );
 }
 
 test("the total is exact after 100 failures", (t) => countDuring(t, 100));
@@ -134,28 +152,41 @@ test("it is not if replies leave before their commit is stored", async (t) => {
   await assert.rejects(countDuring(t, 14, rewrite), /lost/);
 });
 
-// Its first append reads and then writes in one transaction, which it keeps
-// open. The others wait until the browser aborts that or the tab resumes.
-const todo = "the first append of a leader does not commit at once";
+// The statement of IdbLog before which the new leader freezes.
+const STEPS_OF_A_TAKEOVER = {
+  "before its first record": "const record = this.#recordOf({ parts: [] });",
+  "after its first record": "const later = await transact(",
+};
 
-test(
-  "a leader that freezes as it takes over blocks no other tab",
-  { todo },
-  async (t) => {
-    const pause = "later.onsuccess = () => { debugger;";
-    const rewrite = (text) => text.replace("later.onsuccess = () => {", pause);
+for (const [when, statement] of Object.entries(STEPS_OF_A_TAKEOVER)) {
+  test(`a leader that freezes ${when} blocks and harms nothing`, async (t) => {
+    const rewrite = (text) => text.replace(statement, `debugger; ${statement}`);
     const [origin, user] = [await serve(t, { rewrite }), newUser()];
     const open = () => newTab(t, browser, origin, user, { autoSync: false });
+    const add = (page) => page.evaluate(() => notes.counter(mine).add(1));
     const [first, second] = [await open(), await open()];
+    await add(first);
     const session = await second.createCDPSession();
     await session.send("Debugger.enable");
     const paused = new Promise((wake) => session.once("Debugger.paused", wake));
     await first.close();
     await paused;
-    const opening = open();
-    const opened = await Promise.race([opening, sleep(15_000)]);
+
+    const third = await open();
+    await add(third);
+    const before = await third.evaluate(keysOfLog);
+    await until(async () => {
+      await third.evaluate(fillAndSync);
+      const { firstWithData } = await third.evaluate(keysOfLog);
+      return firstWithData > before.last;
+    });
+    await third.close();
     await session.detach();
-    await opening;
-    assert.ok(opened);
-  },
-);
+    await add(second);
+    await second.close();
+    const count = await (
+      await open()
+    ).evaluate(async () => Number(await notes.counter(mine).read()));
+    assert.equal(count, 3);
+  });
+}

@@ -3,11 +3,14 @@
 // The numbers fence a leader that was replaced while it was frozen. A new leader
 // begins with an empty record, and add() fails if the number is taken. Compaction
 // and a wipe keep that record while the tab that it fences is still connected.
+//
+// Every transaction commits at once, so a frozen tab blocks no other. A tab that
+// freezes before its empty record may thus add it under a number that compaction
+// has freed meanwhile. It deletes that record again, and readers tolerate it.
 import { Unavailable } from "../errors.js";
 import type { Log, LogStep, WriteId } from "../host.js";
 import { LogSpace, type Room } from "../log_space.js";
 import {
-  completionOf,
   damageError,
   deleteDatabase,
   isNamed,
@@ -67,7 +70,8 @@ export class IdbLog implements Log {
   readonly #fences = new Map<string, number>(); // by the tab that is fenced
   #next = 0;
   #lastTab = "";
-  #hasAppended = false; // since it was loaded
+  #hasData = false; // in the records before #next
+  #isLeading = false; // the next leader will fence it
   #snapshotBegin = 0;
 
   /** `id` changes when the database is cleared or wiped. */
@@ -83,7 +87,7 @@ export class IdbLog implements Log {
       release();
     };
     this.#db = db;
-    this.#space = new LogSpace(new IdbSpace(db, () => this.#next));
+    this.#space = new LogSpace(new IdbSpace(db, () => this.#fencedEnd()));
     this.#presence = presence;
     this.#events = events;
     db.onclose = db.onversionchange = () => {
@@ -117,11 +121,12 @@ export class IdbLog implements Log {
     this.#fences.clear();
     this.#next = 0;
     this.#lastTab = "";
-    this.#hasAppended = false;
+    this.#hasData = false;
+    this.#isLeading = false;
     try {
       do {
         await this.#readToEnd(take);
-      } while (!(await this.#fence()));
+      } while (!(await this.#tryToLead()));
       await this.#space.onLoaded();
     } catch (error) {
       throw this.#errorOf(error);
@@ -149,6 +154,7 @@ export class IdbLog implements Log {
     }
     const kept = dropBefore === undefined ? [] : await this.#neededReceipts();
     try {
+      await this.#lead();
       await this.#append(
         { parts, receipts: encodeReceipts([...kept, ...receipts]) },
         syncs,
@@ -222,7 +228,8 @@ export class IdbLog implements Log {
       const fresh = page.filter((it) => it.sequence >= this.#next);
       const isLastKept =
         page[0]?.sequence === this.#next - 1 && page[0].tab === this.#lastTab;
-      if (!isLastKept && fresh[0] !== undefined && this.#isAfterGap(fresh[0])) {
+      const isAtGap = fresh[0] !== undefined && this.#isAfterGap(fresh[0]);
+      if (!isLastKept && (this.#hasData || isAtGap)) {
         this.#events.lost();
         throw new Unavailable("another tab has compacted the edge's log");
       }
@@ -235,9 +242,10 @@ export class IdbLog implements Log {
     return `the IndexedDB database ${this.#db.name}`;
   }
 
-  /** Gaps are expected only behind the fences that compaction has kept. */
-  #isAfterGap(record: StoredRecord): boolean {
-    return this.#lastTab !== "" && record.sequence !== this.#next;
+  /** Gaps are expected only behind the empty records of other tabs, at the start. */
+  #isAfterGap({ sequence, tab }: StoredRecord): boolean {
+    const mustFollow = this.#hasData || (tab !== "" && tab === this.#lastTab);
+    return mustFollow && sequence !== this.#next;
   }
 
   #replay(record: StoredRecord, take: (record: Uint8Array) => void): void {
@@ -254,51 +262,69 @@ export class IdbLog implements Log {
     this.#advancePast(record);
   }
 
-  #advancePast({ sequence, tab, fences }: StoredRecord): void {
+  #advancePast({ sequence, tab, fences, parts }: StoredRecord): void {
     if (fences !== undefined) this.#fences.set(fences, sequence);
     this.#next = sequence + 1;
     this.#lastTab = tab;
+    this.#hasData ||= parts.length > 0;
   }
 
   /** Returns false if there are more records to read. */
-  async #fence(): Promise<boolean> {
+  async #tryToLead(): Promise<boolean> {
     try {
-      await this.#append({ parts: [] }, false);
+      await this.#lead();
     } catch (error) {
       if (isNamed(error, "ConstraintError")) return false;
-      // A full edge must still open. Its first write is then the fence.
+      // A full edge must still open. It tries again before it writes.
       if (!isNamed(error, "QuotaExceededError")) throw error;
     }
     return true;
   }
 
-  async #append(contents: Contents, syncs: boolean): Promise<void> {
+  /** Adds the empty record. Fails with a ConstraintError unless that is the last. */
+  async #lead(): Promise<void> {
+    if (this.#isLeading) return;
+    const record = this.#recordOf({ parts: [] });
+    await transact(this.#db, LOG, "relaxed", (it) => it.add(record));
+    const later: unknown = await transact(this.#db, LOG, "read", (it) =>
+      it.get(IDBKeyRange.lowerBound(record.sequence, true)),
+    );
+    if (later === undefined) {
+      this.#isLeading = true;
+      this.#advancePast(record);
+      return;
+    }
+    const isFenced =
+      isRecord(later) &&
+      later.sequence === record.sequence + 1 &&
+      later.fences === record.tab;
+    // Version 0.3.0 would take the gap behind it for damage.
+    if (!isFenced)
+      await transact(this.#db, LOG, "relaxed", (it) =>
+        it.delete(record.sequence),
+      );
+    throw new DOMException("another tab has written", "ConstraintError");
+  }
+
+  /** The number that another leader would take. */
+  async #fencedEnd(): Promise<number> {
+    await this.#lead();
+    return this.#next;
+  }
+
+  #recordOf(contents: Contents): StoredRecord {
     const { tab } = this.#presence;
     const record: StoredRecord = { sequence: this.#next, tab, ...contents };
     if (this.#lastTab !== "" && this.#lastTab !== tab)
       record.fences = this.#lastTab;
-    const durability = syncs ? "strict" : "relaxed";
-    if (this.#hasAppended)
-      await transact(this.#db, LOG, durability, (it) => it.add(record));
-    else await this.#appendIfLast(record, durability);
-    this.#hasAppended = true;
-    this.#advancePast(record);
+    return record;
   }
 
-  /** No fence protects this tab yet, so compaction may have freed its number. */
-  async #appendIfLast(
-    record: StoredRecord,
-    durability: IDBTransactionDurability,
-  ): Promise<void> {
-    const transaction = this.#db.transaction(LOG, "readwrite", { durability });
-    const log = transaction.objectStore(LOG);
-    const later = log.getKey(IDBKeyRange.lowerBound(record.sequence));
-    later.onsuccess = () => {
-      // If there is a later one, this fails as any conflict does.
-      log.add({ ...record, sequence: later.result ?? record.sequence });
-      transaction.commit();
-    };
-    await completionOf(transaction);
+  async #append(contents: Contents, syncs: boolean): Promise<void> {
+    const record = this.#recordOf(contents);
+    const durability = syncs ? "strict" : "relaxed";
+    await transact(this.#db, LOG, durability, (it) => it.add(record));
+    this.#advancePast(record);
   }
 
   async #neededReceipts(): Promise<Receipt[]> {

@@ -6,7 +6,6 @@ import {
   type SpaceStore,
 } from "../log_space.js";
 import {
-  completionOf,
   deleteDatabase,
   isNamed,
   LOG,
@@ -64,18 +63,21 @@ async function urgeCompaction(db: IDBDatabase): Promise<void> {
   await deleteDatabase(name);
 }
 
-/** Another leader may have dropped the record meanwhile. It must stay dropped. */
-function replace(db: IDBDatabase, record: StoredParts): Promise<void> {
-  const transaction = db.transaction(LOG, "readwrite");
-  const log = transaction.objectStore(LOG);
-  const stored = log.get(record.sequence) as IDBRequest<
-    StoredParts | undefined
-  >;
-  stored.onsuccess = () => {
-    if (stored.result?.tab === record.tab) log.put(record);
-    transaction.commit();
-  };
-  return completionOf(transaction);
+/**
+ * Fails with a ConstraintError if another leader has taken the number `end`. That
+ * one may have dropped the record, which must stay dropped.
+ */
+async function replace(
+  db: IDBDatabase,
+  record: StoredParts,
+  end: number,
+): Promise<void> {
+  await transact(db, LOG, "relaxed", (log) => {
+    const probe = log.add({ sequence: end });
+    log.delete(end);
+    log.put(record);
+    return probe;
+  });
 }
 
 function sizeOf(parts: readonly Uint8Array[]): number {
@@ -84,8 +86,8 @@ function sizeOf(parts: readonly Uint8Array[]): number {
 
 async function shrink(db: IDBDatabase, end: number): Promise<void> {
   const filter = new RecordFilter();
-  for (; end > 0; end -= RECORDS_PER_READ) {
-    const range = IDBKeyRange.bound(end - RECORDS_PER_READ, end - 1);
+  for (let before = end; before > 0; before -= RECORDS_PER_READ) {
+    const range = IDBKeyRange.bound(before - RECORDS_PER_READ, before - 1);
     const page = await transact(
       db,
       LOG,
@@ -100,18 +102,18 @@ async function shrink(db: IDBDatabase, end: number): Promise<void> {
         .filter((it) => it.length > 0)
         .reverse();
       if (sizeOf(parts) + SAVED_BYTES_MIN <= sizeOf(record.parts))
-        await fitsQuota(replace(db, { ...record, parts }));
+        await fitsQuota(replace(db, { ...record, parts }, end));
     }
   }
 }
 
 export class IdbSpace implements SpaceStore {
   readonly #db: IDBDatabase;
-  readonly #end: () => number;
+  readonly #end: () => Promise<number>;
   #checksSinceShrink = 0;
 
-  /** `end` returns the sequence number after that of the last record. */
-  constructor(db: IDBDatabase, end: () => number) {
+  /** `end` returns the sequence number under which the next leader would write. */
+  constructor(db: IDBDatabase, end: () => Promise<number>) {
     this.#db = db;
     this.#end = end;
   }
@@ -126,7 +128,7 @@ export class IdbSpace implements SpaceStore {
   }
 
   async shrink(): Promise<void> {
-    await shrink(this.#db, this.#end());
+    await fitsQuota(this.#end().then((end) => shrink(this.#db, end)));
     this.#checksSinceShrink = 0;
   }
 
