@@ -72,9 +72,10 @@ uint64_t PeerClocks::Time(Now now) const {
   const absl::Duration oldest = now.steady - kKnownFor;
   for (const auto& [peer, clock] : clocks_) {
     if (clock.heard < oldest) continue;
-    const int64_t base_ms = now.steady < clock.doubted_until
-                                ? clock.earlier_ms.value_or(own_base_ms)
-                                : clock.base_ms;
+    int64_t base_ms = clock.base_ms;
+    // A delay only makes a reading early, and the own clock may have gone back.
+    if (now.steady < clock.doubted_until)
+      base_ms = std::max(base_ms, clock.earlier_ms.value_or(own_base_ms));
     offsets.push_back(base_ms - own_base_ms);
   }
   if (DOVETAIL_MUTANT("expiry: by this node's clock alone")) return now.wall_ms;

@@ -499,6 +499,14 @@ TEST_CASE("PeerClocks: messages that waited for a pause set no clock back") {
   CHECK(clocks.Time({absl::Seconds(201), 1'101'000}) == 1'100'999);
 }
 
+TEST_CASE("PeerClocks: a doubted reading outvotes a clock that jumps back") {
+  PeerClocks clocks;
+  clocks.Heard(NodeId{1}, 1'000'000, {absl::Seconds(100), 1'000'200});
+  const Now jumped{absl::Seconds(100), 990'000};
+  clocks.Heard(NodeId{2}, 1'000'000, jumped);
+  CHECK(clocks.Time(jumped) == 1'000'000);
+}
+
 TEST_CASE("PeerClocks: a node that starts with a fast clock is outvoted") {
   const Now now{absl::Seconds(100), 1'000'000 + 3'600'000};
   PeerClocks clocks;
