@@ -66,14 +66,16 @@ bool IsAbandoned(const oracle::Oracle& oracle, const oracle::Object& object,
          !oracle.Read(object, {}, events).present;
 }
 
-// An object that was emptied loses only its "never".
+// An object that was emptied loses only its "never". A string has nothing else
+// left, and persisting it would write another.
 oracle::Mutation RemovalOf(const oracle::Oracle& oracle,
                            const oracle::Object& object,
                            const oracle::Events& events) {
   oracle::Mutation gone;
   gone.object = object;
-  gone.verb = IsAbandoned(oracle, object, events) ? oracle::Verb::kPersist
-                                                  : oracle::Verb::kDelete;
+  const bool keeps_tombstones = object.kind != oracle::Kind::kString &&
+                                IsAbandoned(oracle, object, events);
+  gone.verb = keeps_tombstones ? oracle::Verb::kPersist : oracle::Verb::kDelete;
   return gone;
 }
 
