@@ -52,6 +52,7 @@ constexpr MarkElsewhere kMarks[] = {
      nullptr},
     {"conditions: an increment outlives its batch", nullptr, nullptr},
     {"edge: discards a write that waits for lost events", nullptr, nullptr},
+    {"edge: recreates an expired object without a majority", nullptr, nullptr},
     {"edge: waits until a node that is out is removed", nullptr, nullptr},
     {"votes: a joiner has not connected", nullptr, nullptr},
     // One in 2^16 rows.

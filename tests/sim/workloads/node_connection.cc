@@ -8,6 +8,7 @@
 #include "crdt/check.h"
 #include "net/wire/guarded.h"
 #include "net/wire/wire_data.h"
+#include "replica/maybe.h"
 
 namespace dovetail::sim {
 
@@ -88,6 +89,7 @@ void NodeConnection::Execute(net::wire::ExecuteRequest::Reader request,
   const auto results =
       std::make_shared<std::vector<net::ClientResult>>(call.operations.size());
   const auto missing = std::make_shared<size_t>(results->size());
+  const bool needs_majority = call.options.write == replica::Level::Quorum();
   for (size_t i = 0; i < results->size(); ++i) {
     const auto& write =
         std::get<replica::WriteRequest>(call.operations[i].value());
@@ -96,6 +98,10 @@ void NodeConnection::Execute(net::wire::ExecuteRequest::Reader request,
       world.Trace(absl::StrCat(
           "edge: ", crdt::ToString(write.operations.front().object), " at n",
           node, ", write ", i, ": ", answer.body.status().ToString()));
+      const bool is_minority =
+          answer.body.ok() ? !needs_majority
+                           : replica::MayHaveTakenEffect(answer.body.status());
+      if (is_minority && hooks.on_minority != nullptr) hooks.on_minority(write);
       if (answer.body.ok()) {
         const auto& written = std::get<replica::WriteReply>(*answer.body);
         if (hooks.on_written != nullptr) hooks.on_written(write, written);

@@ -21,6 +21,8 @@ struct UploadHooks {
   // For each write that a node has accepted, also if the reply is lost.
   std::function<void(const replica::WriteRequest&, const replica::WriteReply&)>
       on_written = nullptr;
+  // For each write that a node may have applied without reaching a majority.
+  std::function<void(const replica::WriteRequest&)> on_minority = nullptr;
   // May change the results of a call on their way to the edge.
   std::function<void(std::vector<net::ClientResult>&)> on_results = nullptr;
 };

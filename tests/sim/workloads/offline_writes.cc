@@ -3,6 +3,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -11,6 +12,8 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "crdt/check.h"
+#include "crdt/expiry.h"
+#include "crdt/hooks.h"
 #include "tests/edge/offline_batch.h"
 #include "tests/sim/workloads/linked_edge.h"
 
@@ -20,11 +23,7 @@ namespace {
 class OfflineWorkload final : public Workload {
  public:
   explicit OfflineWorkload(Driver& world)
-      : world_(world),
-        link_(world, actors_, {{[this](const auto& write, const auto& reply) {
-                if (!reply.too_late.empty())
-                  expected_.erase(write.operations.front().object);
-              }}}) {}
+      : world_(world), link_(world, actors_, {Hooks()}) {}
 
   void SendOne(size_t /*node*/) override {
     link_.SetOnline(writes_left_ == 0);
@@ -34,6 +33,7 @@ class OfflineWorkload final : public Workload {
       const crdt::Type type =
           crdt::kAllTypes[world_.random().Below(std::size(crdt::kAllTypes))];
       object_ = {kOfflineBucket, absl::StrCat("o", next_key_++), type};
+      expires_ms_ = 0;
       writes_left_ = 1 + world_.random().Below(8);
     }
   }
@@ -66,6 +66,21 @@ class OfflineWorkload final : public Workload {
  private:
   static constexpr absl::Duration kAllExpired = absl::Seconds(30);
 
+  UploadHooks Hooks() {
+    UploadHooks hooks;
+    hooks.on_written = [this](const auto& write, const auto& reply) {
+      if (!reply.too_late.empty())
+        expected_.erase(write.operations.front().object);
+    };
+    hooks.on_minority = [this](const replica::WriteRequest& write) {
+      const crdt::ObjectId& object = write.operations.front().object;
+      if (!after_expiry_.contains({object, write.id->stamp.wall_ms})) return;
+      DOVETAIL_MARK("edge: recreates an expired object without a majority");
+      expected_.erase(object);
+    };
+    return hooks;
+  }
+
   static std::string ValueOf(const crdt::ReadResult& read) {
     return read.view.present ? absl::StrCat(crdt::ToString(read.view),
                                             " until ", read.expires_ms)
@@ -82,21 +97,28 @@ class OfflineWorkload final : public Workload {
       world_.Trace(absl::StrCat("offline: ", crdt::ToString(object_), " ",
                                 crdt::VerbName(one.verb), " ", one.amount));
     }
+    if (crdt::HasExpired(expires_ms_, now_ms))
+      after_expiry_.emplace(object_, now_ms);
     DOVETAIL_CHECK(link_.Write(std::move(batch)).ok());
     crdt::ReadSpec spec;
     spec.object = object_;
     const uint64_t later_ms = now_ms + absl::ToInt64Milliseconds(kAllExpired);
     crdt::ReadResult shown;
     do {
-      shown = link_.mirror().Read(spec, later_ms).value();
+      shown = link_.mirror().Read(spec, now_ms).value();
     } while (shown.more);
-    expected_[object_] = ValueOf(shown);
+    expires_ms_ = shown.expires_ms;
+    expected_[object_] = ValueOf(
+        crdt::HasExpired(expires_ms_, later_ms) ? crdt::ReadResult() : shown);
   }
 
   Driver& world_;
   uint64_t actors_ = uint64_t{1} << 32;  // beyond those of other edges
   LinkedEdge link_;
   crdt::ObjectId object_;
+  uint64_t expires_ms_ = 0;  // of object_, on the edge
+  // The times of writes to objects that had expired on the edge.
+  std::set<std::pair<crdt::ObjectId, uint64_t>> after_expiry_;
   uint64_t next_key_ = 0;
   size_t writes_left_ = 0;
   std::map<crdt::ObjectId, std::string> expected_;
