@@ -87,8 +87,9 @@ absl::Status DiskSpace::MeasureAndCheck(SpaceUse use) {
   DOVETAIL_ASSIGN_OR_RETURN(const uint64_t free, Measure());
   const uint64_t required = FreeBytesRequired(use, reserve_bytes_);
   if (free >= required) return absl::OkStatus();
+  // End users may see this, so only the log names the directory.
   return absl::ResourceExhaustedError(
-      absl::StrCat("the disk holding ", directory_, " has ", free,
+      absl::StrCat("the data directory's disk has ", free,
                    " bytes free, less than the reserve of ", reserve_bytes_,
                    use == SpaceUse::kRemoval
                        ? absl::StrCat("; even removals need ", required)
