@@ -6,6 +6,7 @@
 #include "crdt/check.h"
 #include "replica/cluster/placement_of.h"
 #include "replica/dispatch.h"
+#include "replica/maybe.h"
 
 namespace dovetail::replica {
 namespace {
@@ -206,9 +207,9 @@ absl::Status ControlPlane::SaveIfDue(absl::Duration now) {
   io_.Notify(ClusterEvent::LogLine{absl::StrCat(
       "cannot persist the cluster configuration: ", saved.message(),
       "; trying again")});
-  return absl::UnavailableError(
+  return MarkMaybe(absl::UnavailableError(
       absl::StrCat("the change takes effect, but this node cannot persist it: ",
-                   saved.message()));
+                   saved.message())));
 }
 
 absl::Status ControlPlane::SaveConfig(const ClusterConfig& config) {

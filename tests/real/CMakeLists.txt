@@ -95,6 +95,8 @@ process_test("real: a full node accepts removals and forwards other writes"
              reserve_test.py every_removal one_full)
 process_test("real: full nodes start, and recover after deletes or a join"
              reserve_test.py FULL start_and_expire three_full relieved_by_join)
+process_test("real: a full node does not deny a change of settings"
+             reserve_test.py FULL settings)
 process_test("real: disk space returns on request"
              space_test.py compact)
 process_test("real: disk space returns by itself, whatever removed the data"

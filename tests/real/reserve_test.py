@@ -92,6 +92,27 @@ def entries(site, machine):
                for partition in site.ask(machine, "digest")[0]["partitions"])
 
 
+def settings(site):
+    """A change that takes effect is not reported as a failure."""
+    with small_disks(site, "a"):
+        site.found(*"abc")
+        with open("schema.json", "w", encoding="utf-8") as schema:
+            schema.write('{"type": "object"}')
+        make_full(site, "a")
+        said = site.run("a", "register write b k v --here --w 1", "reserve", 1)
+        harness.require(" a/" not in said and os.getcwd() not in said,
+                        f"a client is shown the data directory: {said}")
+        disk_full_test.fill(types.SimpleNamespace(data="a"), 0)
+        harness.wait_until(lambda: "even removals" in site.attempt(
+            "a", "register write b k v --here --w 1").stdout, "a full disk")
+        for change, show, shown in (
+                ("schema set orders schema.json", "schema show", "orders"),
+                ("bucket create logs --quota 1GB", "bucket list", "logs"),
+                ("grant client/app read logs", "rights", "client/app")):
+            site.run("a", change, "takes effect", 4)
+            site.soon("b", show, shown)
+
+
 def every_removal(site):
     with small_disks(site, "abc"):
         site.found(*"abc")
@@ -179,4 +200,4 @@ def relieved_by_join(site):
 if __name__ == "__main__":
     disk_full_test.enter_namespace()
     sys.exit(by_hand.main(__doc__, every_removal, start_and_expire, one_full,
-                          three_full, relieved_by_join, mb=128))
+                          three_full, relieved_by_join, settings, mb=128))
