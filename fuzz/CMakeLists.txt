@@ -23,7 +23,7 @@ target_link_libraries(dovetail_fuzz_replay PRIVATE dovetail_test_flags)
 if(DOVETAIL_FUZZ)
   # Coverage guides by what is fuzzed, not by what checks it.
   foreach(library IN ITEMS crdt replica_common replica client_codec peer_codec
-                           transport net server backup cli replica_edge
+                           transport net server backup cli forms replica_edge
                            redis_commands redis web)
     target_compile_options(dovetail_${library} PRIVATE -fsanitize=fuzzer-no-link)
   endforeach()

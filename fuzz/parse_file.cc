@@ -13,7 +13,7 @@
 #include "fuzz/choices.h"
 #include "net/tls/identity.h"
 #include "src/backup/manifest.h"
-#include "src/cli/format/json.h"
+#include "src/cli/forms.h"
 #include "src/server/cluster_file.h"
 #include "src/server/config.h"
 

@@ -17,6 +17,7 @@ find_library(CJOSE_LIBRARY cjose REQUIRED)
 add_subdirectory(backup)
 add_subdirectory(ca)
 add_subdirectory(console)
+add_subdirectory(forms)
 add_subdirectory(cli)
 add_subdirectory(bench)
 # --- End of the client's side ------------------------------------------------

@@ -53,9 +53,8 @@ ROOMS = {
                        "replica/measure"},
     "replica/cluster": {"replica/measure", "replica/query"},
     "replica/follow": set(),
-    "src/cli/format": set(),
-    "src/cli/admin": {"src/cli/format"},
-    "src/cli/bulk": {"src/cli/format"},
+    "src/cli/admin": set(),
+    "src/cli/bulk": set(),
 }
 # In these, each folder may include only those before it.
 for top, order in (("net", "wire tls io host peer access admin metrics rpc"),

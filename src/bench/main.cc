@@ -18,7 +18,7 @@
 #include "src/bench/other_store.h"
 #include "src/bench/runner.h"
 #include "src/bench/workload.h"
-#include "src/cli/format/words.h"
+#include "src/cli/forms.h"
 
 namespace dovetail::bench {
 namespace {

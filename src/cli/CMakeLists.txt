@@ -16,6 +16,7 @@ add_library(dovetail_cli STATIC
   session_file.cc
   shared_options.cc
   usage.cc
+  value_forms.cc
   admin/autopilot_commands.cc
   admin/backup_catalog.cc
   admin/backup_commands.cc
@@ -48,12 +49,6 @@ add_library(dovetail_cli STATIC
   bulk/schema_scan.cc
   bulk/undelete.cc
   bulk/undelete_record.cc
-  format/json.cc
-  format/json_line.cc
-  format/operation.cc
-  format/ordered_verbs.cc
-  format/value_forms.cc
-  format/words.cc
   json/bulk_writes.cc
   json/commands.cc
   json/csv_cells.cc
@@ -72,7 +67,7 @@ add_library(dovetail_cli STATIC
 set_source_files_properties(
   admin/backup_commands.cc admin/bucket_commands.cc admin/ca_commands.cc
   admin/cluster_line.cc admin/rights_commands.cc bulk/export_command.cc
-  command_line.cc edge_commands.cc format/value_forms.cc shared_options.cc
+  command_line.cc edge_commands.cc value_forms.cc shared_options.cc
   document_commands.cc inspection_commands.cc usage.cc bulk/range_commands.cc
   json/commands.cc json/transfer_commands.cc query_commands.cc
   schema_commands.cc
@@ -80,7 +75,7 @@ set_source_files_properties(
 batch_by_folder(dovetail_cli)
 find_library(CSV_LIBRARY csv REQUIRED)
 target_link_libraries(dovetail_cli
-  PUBLIC dovetail_client dovetail_console
+  PUBLIC dovetail_client dovetail_console dovetail_forms
   PRIVATE dovetail_backup dovetail_ca dovetail_edge dovetail_files
           absl::flat_hash_map absl::synchronization CLI11::CLI11 ${CSV_LIBRARY}
           nlohmann_json::nlohmann_json Threads::Threads dovetail_flags)

@@ -8,7 +8,7 @@
 #include "absl/time/clock.h"
 #include "crdt/check.h"
 #include "src/backup/backup_reader.h"
-#include "src/cli/format/json_tree.h"
+#include "src/cli/forms.h"
 #include "src/cli/session_file.h"
 #include "src/edge/edge.h"
 

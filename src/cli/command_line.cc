@@ -23,9 +23,7 @@
 #include "src/cli/commands.h"
 #include "src/cli/document_commands.h"
 #include "src/cli/edge_commands.h"
-#include "src/cli/format/operation.h"
-#include "src/cli/format/value_forms.h"
-#include "src/cli/format/words.h"
+#include "src/cli/forms.h"
 #include "src/cli/guard.h"
 #include "src/cli/help.h"
 #include "src/cli/inspection_commands.h"
@@ -35,6 +33,7 @@
 #include "src/cli/scoped_variable.h"
 #include "src/cli/shared_options.h"
 #include "src/cli/usage.h"
+#include "src/cli/value_forms.h"
 #include "src/client/client.h"
 
 namespace dovetail::cli {

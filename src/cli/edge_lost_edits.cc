@@ -2,7 +2,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "crdt/text.h"
-#include "src/cli/format/json_tree.h"
+#include "src/cli/forms.h"
 #include "src/cli/guard.h"
 
 namespace dovetail::cli {

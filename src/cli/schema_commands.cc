@@ -14,7 +14,7 @@
 #include "replica/cluster/schema_table.h"
 #include "replica/schema_patterns.h"
 #include "src/cli/bulk/schema_scan.h"
-#include "src/cli/format/json_tree.h"
+#include "src/cli/forms.h"
 #include "src/cli/guard.h"
 #include "src/cli/input.h"
 #include "src/cli/json/text_input.h"

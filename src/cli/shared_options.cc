@@ -5,7 +5,7 @@
 
 #include "absl/strings/str_split.h"
 #include "crdt/check.h"
-#include "src/cli/format/words.h"
+#include "src/cli/forms.h"
 
 namespace dovetail::cli {
 

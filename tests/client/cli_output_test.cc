@@ -8,7 +8,7 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_split.h"
-#include "src/cli/format/json.h"
+#include "src/cli/forms.h"
 #include "tests/client/scratch_folder.h"
 #include "tests/client/shell.h"
 

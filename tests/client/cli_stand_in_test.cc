@@ -3,7 +3,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "src/cli/commands.h"
-#include "src/cli/format/json.h"
+#include "src/cli/forms.h"
 
 namespace dovetail::cli {
 namespace {

@@ -11,8 +11,7 @@
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_split.h"
-#include "src/cli/format/json.h"
-#include "src/cli/format/words.h"
+#include "src/cli/forms.h"
 #include "tests/client/shell.h"
 
 namespace dovetail::cli {

@@ -11,7 +11,7 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "src/cli/format/words.h"
+#include "src/cli/forms.h"
 #include "tests/client/shell.h"
 
 namespace dovetail::cli {

@@ -31,7 +31,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "absl/time/time.h"
-#include "src/cli/format/words.h"
+#include "src/cli/forms.h"
 #include "src/client/client.h"
 
 namespace dovetail {

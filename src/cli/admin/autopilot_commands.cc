@@ -17,8 +17,7 @@
 #include "net/view_config.h"
 #include "replica/cluster/cluster_config.h"
 #include "replica/maybe.h"
-#include "src/cli/format/json_tree.h"
-#include "src/cli/format/words.h"
+#include "src/cli/forms.h"
 #include "src/cli/progress.h"
 
 namespace dovetail::cli {

@@ -10,7 +10,7 @@
 #include "absl/strings/str_cat.h"
 #include "crdt/check.h"
 #include "src/backup/backup_set.h"
-#include "src/cli/format/json_tree.h"
+#include "src/cli/forms.h"
 #include "src/console/phrases.h"
 
 namespace dovetail::cli {

@@ -13,7 +13,7 @@
 #include "absl/status/statusor.h"
 #include "crdt/check.h"
 #include "net/io/steady_now.h"
-#include "src/cli/format/json_tree.h"
+#include "src/cli/forms.h"
 
 namespace dovetail::cli {
 namespace {

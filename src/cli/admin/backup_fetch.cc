@@ -22,7 +22,7 @@
 #include "src/backup/snapshots.h"
 #include "src/cli/admin/backup_create.h"
 #include "src/cli/admin/backup_sources.h"
-#include "src/cli/format/json_tree.h"
+#include "src/cli/forms.h"
 #include "src/cli/patiently.h"
 #include "src/cli/progress.h"
 #include "src/console/phrases.h"

@@ -19,7 +19,7 @@
 #include "src/backup/restore_ttls.h"
 #include "src/cli/admin/backup_catalog.h"
 #include "src/cli/admin/daemon.h"
-#include "src/cli/format/json_tree.h"
+#include "src/cli/forms.h"
 #include "src/cli/presence.h"
 #include "src/cli/progress.h"
 #include "src/client/session.h"

@@ -16,8 +16,7 @@
 #include "replica/cluster/cluster_config.h"
 #include "src/cli/admin/regions.h"
 #include "src/cli/admin/space_commands.h"
-#include "src/cli/format/json_tree.h"
-#include "src/cli/format/words.h"
+#include "src/cli/forms.h"
 #include "src/cli/help.h"
 
 namespace dovetail::cli {

@@ -14,8 +14,7 @@
 #include "net/tls/identity.h"
 #include "src/ca/authority.h"
 #include "src/ca/token_issuer.h"
-#include "src/cli/format/json_tree.h"
-#include "src/cli/format/words.h"
+#include "src/cli/forms.h"
 #include "src/cli/guard.h"
 
 namespace dovetail::cli {

@@ -17,8 +17,7 @@
 #include "replica/hash.h"
 #include "src/cli/admin/autopilot_commands.h"
 #include "src/cli/admin/regions.h"
-#include "src/cli/format/json_tree.h"
-#include "src/cli/format/words.h"
+#include "src/cli/forms.h"
 #include "src/console/members.h"
 
 namespace dovetail::cli {

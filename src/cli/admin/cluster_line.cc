@@ -9,7 +9,7 @@
 #include "src/cli/admin/health_command.h"
 #include "src/cli/admin/space_commands.h"
 #include "src/cli/admin/transfer_commands.h"
-#include "src/cli/format/words.h"
+#include "src/cli/forms.h"
 #include "src/cli/help.h"
 #include "src/client/client.h"
 

@@ -13,7 +13,7 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "crdt/check.h"
-#include "src/cli/format/json_tree.h"
+#include "src/cli/forms.h"
 #include "src/console/console.h"
 
 namespace dovetail::cli {

@@ -17,7 +17,7 @@
 #include "net/io/steady_now.h"
 #include "replica/hash.h"
 #include "src/cli/admin/explanation.h"
-#include "src/cli/format/json_tree.h"
+#include "src/cli/forms.h"
 #include "src/console/members.h"
 #include "src/console/phrases.h"
 

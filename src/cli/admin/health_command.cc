@@ -4,7 +4,7 @@
 #include <vector>
 
 #include "absl/time/clock.h"
-#include "src/cli/format/json_tree.h"
+#include "src/cli/forms.h"
 #include "src/console/health.h"
 
 namespace dovetail::cli {

@@ -29,7 +29,7 @@
 #include "src/ca/authority.h"
 #include "src/ca/token_issuer.h"
 #include "src/cli/admin/daemon.h"
-#include "src/cli/format/json_tree.h"
+#include "src/cli/forms.h"
 #include "src/client/client.h"
 #include "src/console/members.h"
 

@@ -15,7 +15,7 @@
 #include "crdt/check.h"
 #include "crdt/text.h"
 #include "replica/rights.h"
-#include "src/cli/format/json_tree.h"
+#include "src/cli/forms.h"
 #include "src/cli/guard.h"
 #include "src/client/client.h"
 

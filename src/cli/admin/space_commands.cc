@@ -15,7 +15,7 @@
 #include "crdt/check.h"
 #include "crdt/text.h"
 #include "net/io/steady_now.h"
-#include "src/cli/format/json_tree.h"
+#include "src/cli/forms.h"
 #include "src/cli/patiently.h"
 #include "src/cli/progress.h"
 #include "src/console/members.h"

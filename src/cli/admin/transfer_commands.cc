@@ -9,8 +9,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
-#include "src/cli/format/json_tree.h"
-#include "src/cli/format/words.h"
+#include "src/cli/forms.h"
 #include "src/console/members.h"
 
 namespace dovetail::cli {

@@ -16,7 +16,7 @@
 #include "absl/strings/string_view.h"
 #include "absl/strings/strip.h"
 #include "net/byte_order_mark.h"
-#include "src/cli/format/json.h"
+#include "src/cli/forms.h"
 #include "src/cli/input.h"
 #include "src/cli/progress.h"
 

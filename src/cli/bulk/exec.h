@@ -11,7 +11,7 @@
 
 #include "absl/status/status.h"
 #include "src/cli/caller.h"
-#include "src/cli/format/json.h"
+#include "src/cli/forms.h"
 #include "src/client/client.h"
 
 namespace dovetail::cli {

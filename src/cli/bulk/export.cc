@@ -16,7 +16,7 @@
 #include "replica/query/cannot_read.h"
 #include "src/cli/bulk/export_lines.h"
 #include "src/cli/bulk/read_ahead.h"
-#include "src/cli/format/words.h"
+#include "src/cli/forms.h"
 #include "src/cli/progress.h"
 
 namespace dovetail::cli {

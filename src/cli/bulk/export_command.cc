@@ -9,8 +9,7 @@
 #include "crdt/text.h"
 #include "src/cli/bulk/export.h"
 #include "src/cli/bulk/output_file.h"
-#include "src/cli/format/json_tree.h"
-#include "src/cli/format/words.h"
+#include "src/cli/forms.h"
 #include "src/cli/help.h"
 
 namespace dovetail::cli {

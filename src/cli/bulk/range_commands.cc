@@ -22,7 +22,7 @@
 #include "src/cli/bulk/export.h"
 #include "src/cli/bulk/undelete.h"
 #include "src/cli/bulk/undelete_record.h"
-#include "src/cli/format/json_tree.h"
+#include "src/cli/forms.h"
 #include "src/cli/guard.h"
 #include "src/cli/patiently.h"
 #include "src/console/phrases.h"

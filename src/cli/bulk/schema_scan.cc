@@ -12,7 +12,7 @@
 #include "crdt/text.h"
 #include "replica/schema_patterns.h"
 #include "src/cli/bulk/read_ahead.h"
-#include "src/cli/format/json_tree.h"
+#include "src/cli/forms.h"
 #include "src/cli/progress.h"
 
 namespace dovetail::cli {

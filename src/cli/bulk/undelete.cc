@@ -26,7 +26,7 @@
 #include "src/backup/manifest.h"
 #include "src/cli/bulk/schema_scan.h"
 #include "src/cli/bulk/undelete_record.h"
-#include "src/cli/format/json.h"
+#include "src/cli/forms.h"
 #include "src/cli/patiently.h"
 
 namespace dovetail::cli {

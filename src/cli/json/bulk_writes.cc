@@ -4,7 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
-#include "src/cli/format/json_tree.h"
+#include "src/cli/forms.h"
 #include "src/console/phrases.h"
 
 namespace dovetail::cli {

@@ -1,6 +1,6 @@
 // What the commands share that print JSON piece by piece.
-#ifndef DOVETAIL_SRC_CLI_FORMAT_JSON_TREE_H_
-#define DOVETAIL_SRC_CLI_FORMAT_JSON_TREE_H_
+#ifndef DOVETAIL_SRC_FORMS_JSON_TREE_H_
+#define DOVETAIL_SRC_FORMS_JSON_TREE_H_
 
 #include <nlohmann/json.hpp>
 #include <string>
@@ -11,7 +11,7 @@
 #include "replica/hash.h"
 #include "replica/ids.h"
 
-namespace dovetail::cli {
+namespace dovetail::forms {
 
 using Json = nlohmann::ordered_json;
 
@@ -34,6 +34,6 @@ inline std::string Hex(const replica::Hash128& hash) {
   return absl::StrFormat("%016x%016x", hash.high, hash.low);
 }
 
-}  // namespace dovetail::cli
+}  // namespace dovetail::forms
 
-#endif  // DOVETAIL_SRC_CLI_FORMAT_JSON_TREE_H_
+#endif  // DOVETAIL_SRC_FORMS_JSON_TREE_H_

@@ -1,4 +1,4 @@
-#include "src/cli/format/json_line.h"
+#include "src/forms/json_line.h"
 
 #include <algorithm>
 #include <cstdint>
@@ -12,7 +12,7 @@
 #include "absl/strings/str_format.h"
 #include "crdt/text.h"
 
-namespace dovetail::cli {
+namespace dovetail::forms {
 namespace {
 
 constexpr absl::string_view kBlank = " \t\r\n";
@@ -234,4 +234,4 @@ absl::StatusOr<Json> ParseJsonLine(absl::string_view line) {
   return NoJson(line, maker.syntax_error());
 }
 
-}  // namespace dovetail::cli
+}  // namespace dovetail::forms

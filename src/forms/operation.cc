@@ -1,4 +1,4 @@
-#include "src/cli/format/operation.h"
+#include "src/forms/operation.h"
 
 #include <utility>
 
@@ -8,10 +8,10 @@
 #include "crdt/query.h"
 #include "crdt/text.h"
 #include "net/new_position.h"
-#include "src/cli/format/ordered_verbs.h"
-#include "src/cli/format/words.h"
+#include "src/forms/ordered_verbs.h"
+#include "src/forms/words.h"
 
-namespace dovetail::cli {
+namespace dovetail::forms {
 namespace {
 
 using crdt::Verb;
@@ -215,4 +215,4 @@ absl::StatusOr<Arguments> ArgumentsFromWords(
   return out;
 }
 
-}  // namespace dovetail::cli
+}  // namespace dovetail::forms

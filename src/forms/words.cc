@@ -1,4 +1,4 @@
-#include "src/cli/format/words.h"
+#include "src/forms/words.h"
 
 #include <algorithm>
 #include <cstdint>
@@ -12,9 +12,9 @@
 #include "absl/strings/str_split.h"
 #include "crdt/check.h"
 #include "crdt/text.h"
-#include "src/cli/format/json_line.h"
+#include "src/forms/json_line.h"
 
-namespace dovetail::cli {
+namespace dovetail::forms {
 namespace {
 
 absl::Status NotA(absl::string_view what, absl::string_view word,
@@ -160,4 +160,4 @@ std::string TokenText(const Token& token) {
   return absl::Base64Escape(token.Encode());
 }
 
-}  // namespace dovetail::cli
+}  // namespace dovetail::forms

@@ -1,4 +1,4 @@
-#include "src/cli/format/ordered_verbs.h"
+#include "src/forms/ordered_verbs.h"
 
 #include <optional>
 
@@ -8,7 +8,7 @@
 #include "crdt/types/score.h"
 #include "net/new_position.h"
 
-namespace dovetail::cli {
+namespace dovetail::forms {
 namespace {
 
 struct MemberVerb {
@@ -108,4 +108,4 @@ absl::StatusOr<Mutation> MutationOfMember(const ObjectId& object,
   return mutation;
 }
 
-}  // namespace dovetail::cli
+}  // namespace dovetail::forms

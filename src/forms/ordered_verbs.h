@@ -1,15 +1,15 @@
 // The verbs of sorted sets and lists, as operations on their fields.
-#ifndef DOVETAIL_SRC_CLI_FORMAT_ORDERED_VERBS_H_
-#define DOVETAIL_SRC_CLI_FORMAT_ORDERED_VERBS_H_
+#ifndef DOVETAIL_SRC_FORMS_ORDERED_VERBS_H_
+#define DOVETAIL_SRC_FORMS_ORDERED_VERBS_H_
 
 #include <string>
 
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
 #include "absl/types/span.h"
-#include "src/cli/format/operation.h"
+#include "src/forms/operation.h"
 
-namespace dovetail::cli {
+namespace dovetail::forms {
 
 // Whether it is about one member or item of what has that type.
 bool IsVerbOfMember(Type type, absl::string_view verb);
@@ -21,6 +21,6 @@ absl::StatusOr<Mutation> MutationOfMember(const ObjectId& object,
                                           absl::string_view verb,
                                           const Arguments& arguments);
 
-}  // namespace dovetail::cli
+}  // namespace dovetail::forms
 
-#endif  // DOVETAIL_SRC_CLI_FORMAT_ORDERED_VERBS_H_
+#endif  // DOVETAIL_SRC_FORMS_ORDERED_VERBS_H_

@@ -1,4 +1,4 @@
-#include "src/cli/format/value_forms.h"
+#include "src/cli/value_forms.h"
 
 #include <CLI/CLI.hpp>
 

@@ -1,7 +1,7 @@
 // From a verb and its arguments to a typed operation: what the command line
 // and the lines of exec have in common.
-#ifndef DOVETAIL_SRC_CLI_FORMAT_OPERATION_H_
-#define DOVETAIL_SRC_CLI_FORMAT_OPERATION_H_
+#ifndef DOVETAIL_SRC_FORMS_OPERATION_H_
+#define DOVETAIL_SRC_FORMS_OPERATION_H_
 
 #include <cstdint>
 #include <optional>
@@ -13,7 +13,7 @@
 #include "absl/types/span.h"
 #include "src/client/types.h"
 
-namespace dovetail::cli {
+namespace dovetail::forms {
 
 // What an operation is about: an object, or a place in a map.
 struct Target {
@@ -59,6 +59,6 @@ absl::Status AddTtl(absl::string_view ttl, Operation& operation);
 absl::StatusOr<Arguments> ArgumentsFromWords(
     Type type, std::string& verb, absl::Span<const std::string> words);
 
-}  // namespace dovetail::cli
+}  // namespace dovetail::forms
 
-#endif  // DOVETAIL_SRC_CLI_FORMAT_OPERATION_H_
+#endif  // DOVETAIL_SRC_FORMS_OPERATION_H_

@@ -1,4 +1,4 @@
-#include "src/cli/format/json.h"
+#include "src/forms/json.h"
 
 #include <deque>
 #include <utility>
@@ -16,12 +16,12 @@
 #include "crdt/text.h"
 #include "net/byte_order_mark.h"
 #include "replica/hash.h"
-#include "src/cli/format/json_line.h"
-#include "src/cli/format/json_tree.h"
-#include "src/cli/format/operation.h"
-#include "src/cli/format/words.h"
+#include "src/forms/json_line.h"
+#include "src/forms/json_tree.h"
+#include "src/forms/operation.h"
+#include "src/forms/words.h"
 
-namespace dovetail::cli {
+namespace dovetail::forms {
 namespace {
 
 // --- Out -------------------------------------------------------------------
@@ -469,4 +469,4 @@ std::string DigestsJson(const NodeDigests& digests) {
                {"partitions", partitions}});
 }
 
-}  // namespace dovetail::cli
+}  // namespace dovetail::forms

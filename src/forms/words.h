@@ -6,8 +6,8 @@
 //                                ["text/html:register"]
 //   level    default, quorum, all, or a number of replicas
 //   token    base64 or hexadecimal
-#ifndef DOVETAIL_SRC_CLI_FORMAT_WORDS_H_
-#define DOVETAIL_SRC_CLI_FORMAT_WORDS_H_
+#ifndef DOVETAIL_SRC_FORMS_WORDS_H_
+#define DOVETAIL_SRC_FORMS_WORDS_H_
 
 #include <string>
 #include <vector>
@@ -16,9 +16,8 @@
 #include "absl/strings/string_view.h"
 #include "absl/time/time.h"
 #include "src/client/types.h"
-#include "src/console/phrases.h"
 
-namespace dovetail::cli {
+namespace dovetail::forms {
 
 // Errors of all: InvalidArgument, which quotes the word and says what it may
 // be.
@@ -38,8 +37,6 @@ absl::StatusOr<Token> ParseToken(absl::string_view word);
 // Base64, as ParseToken takes it.
 std::string TokenText(const Token& token);
 
-using console::BytesText;
+}  // namespace dovetail::forms
 
-}  // namespace dovetail::cli
-
-#endif  // DOVETAIL_SRC_CLI_FORMAT_WORDS_H_
+#endif  // DOVETAIL_SRC_FORMS_WORDS_H_

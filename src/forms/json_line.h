@@ -2,14 +2,14 @@
 // member that is there twice is refused, where the library keeps the last and
 // drops the others without a word. What is no JSON is explained: at which
 // column, and what it looks like (another encoding, a table, half an object).
-#ifndef DOVETAIL_SRC_CLI_FORMAT_JSON_LINE_H_
-#define DOVETAIL_SRC_CLI_FORMAT_JSON_LINE_H_
+#ifndef DOVETAIL_SRC_FORMS_JSON_LINE_H_
+#define DOVETAIL_SRC_FORMS_JSON_LINE_H_
 
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
-#include "src/cli/format/json_tree.h"
+#include "src/forms/json_tree.h"
 
-namespace dovetail::cli {
+namespace dovetail::forms {
 
 // A batch holds operations, these lists of values, and a value may be an object
 // of one member.
@@ -21,6 +21,6 @@ inline constexpr size_t kJsonMembersMax = 32;
 // Errors: InvalidArgument.
 absl::StatusOr<Json> ParseJsonLine(absl::string_view line);
 
-}  // namespace dovetail::cli
+}  // namespace dovetail::forms
 
-#endif  // DOVETAIL_SRC_CLI_FORMAT_JSON_LINE_H_
+#endif  // DOVETAIL_SRC_FORMS_JSON_LINE_H_

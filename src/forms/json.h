@@ -12,8 +12,8 @@
 // number, map {"f:set":[…],"g:counter":3}. Bytes that are not UTF-8 are
 // {"base64":"…"}, in operations as in values; the name of such a field is
 // written "base64 …:TYPE".
-#ifndef DOVETAIL_SRC_CLI_FORMAT_JSON_H_
-#define DOVETAIL_SRC_CLI_FORMAT_JSON_H_
+#ifndef DOVETAIL_SRC_FORMS_JSON_H_
+#define DOVETAIL_SRC_FORMS_JSON_H_
 
 #include <cstdint>
 #include <functional>
@@ -26,7 +26,7 @@
 #include "replica/ids.h"
 #include "src/client/types.h"
 
-namespace dovetail::cli {
+namespace dovetail::forms {
 
 // Errors: InvalidArgument (no JSON, an unknown member, one that is there twice
 // or of the wrong kind, and those of MakeOperation), ResourceExhausted.
@@ -64,6 +64,6 @@ std::string ErrorJson(OperationKind kind, const absl::Status& status);
 // "UNAVAILABLE"
 std::string CodeName(const absl::Status& status);
 
-}  // namespace dovetail::cli
+}  // namespace dovetail::forms
 
-#endif  // DOVETAIL_SRC_CLI_FORMAT_JSON_H_
+#endif  // DOVETAIL_SRC_FORMS_JSON_H_
