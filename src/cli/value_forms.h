@@ -6,8 +6,8 @@
 // and without a VALUE nothing is read, as `etcdctl put` does: in a script whose
 // variable is empty that would take the input of somebody else. None has a
 // letter of its own: -x and -f are data that somebody forgot to put behind --.
-#ifndef DOVETAIL_SRC_CLI_FORMAT_VALUE_FORMS_H_
-#define DOVETAIL_SRC_CLI_FORMAT_VALUE_FORMS_H_
+#ifndef DOVETAIL_SRC_CLI_VALUE_FORMS_H_
+#define DOVETAIL_SRC_CLI_VALUE_FORMS_H_
 
 #include <istream>
 #include <optional>
@@ -47,4 +47,4 @@ struct ValueForms {
 
 }  // namespace dovetail::cli
 
-#endif  // DOVETAIL_SRC_CLI_FORMAT_VALUE_FORMS_H_
+#endif  // DOVETAIL_SRC_CLI_VALUE_FORMS_H_
