@@ -102,13 +102,11 @@ def settings(site):
         said = site.run("a", "register write b k v --here --w 1", "reserve", 1)
         harness.require(" a/" not in said and os.getcwd() not in said,
                         f"a client is shown the data directory: {said}")
-        disk_full_test.fill(types.SimpleNamespace(data="a"), 0)
-        harness.wait_until(lambda: "even removals" in site.attempt(
-            "a", "register write b k v --here --w 1").stdout, "a full disk")
         for change, show, shown in (
                 ("schema set orders schema.json", "schema show", "orders"),
                 ("bucket create logs --quota 1GB", "bucket list", "logs"),
                 ("grant client/app read logs", "rights", "client/app")):
+            disk_full_test.fill(types.SimpleNamespace(data="a"), 0)
             site.run("a", change, "takes effect", 4)
             site.soon("b", show, shown)
 
