@@ -202,7 +202,9 @@ Mutation NewExpiry(const ObjectId& object, absl::Duration ttl) {
 void AppendExpiries(absl::Duration ttl, std::vector<Mutation>& mutations) {
   if (ttl == absl::ZeroDuration()) return;
   std::set<ObjectId> objects;
-  for (const Mutation& mutation : mutations) objects.insert(mutation.object);
+  for (const Mutation& mutation : mutations) {
+    if (!crdt::IsCondition(mutation.verb)) objects.insert(mutation.object);
+  }
   for (const ObjectId& object : objects)
     mutations.push_back(NewExpiry(object, ttl));
 }
