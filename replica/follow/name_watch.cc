@@ -65,6 +65,18 @@ std::vector<NumberedAsk> NameWatch::Next(absl::Duration now) {
   });
 }
 
+// A consumer does not know partitions. It can tell what was removed in a gap
+// only from the names of everything.
+void NameWatch::NameAllAgain() {
+  for (auto& [partition, cursor] : cursors_) {
+    if (cursor.compares && !cursor.from) continue;
+    cursor.BeginComparing();
+    follower_.Void(partition);
+  }
+  level_ = false;
+  level_as_of_ = follower_.TryAll();
+}
+
 std::optional<NameWatch::News> NameWatch::OnAnswer(
     uint64_t call, const absl::StatusOr<std::string>& answer,
     absl::Duration now) {
@@ -109,8 +121,9 @@ std::optional<NameWatch::News> NameWatch::OnAnswer(
   };
   keep(std::move(after));
   keep(follower_.TookOldest(now));
+  if (news.missed && existing_ == Existing::kNamed) NameAllAgain();
   const bool was_level = level_;
-  news.level = level_ = level_ || follower_.CountBehind(1) == 0;
+  news.level = level_ = level_ || follower_.CountBehind(level_as_of_) == 0;
   if (news.objects.empty() && !news.missed && was_level == level_) {
     return std::nullopt;
   }

@@ -27,7 +27,7 @@ class NameWatch {
     // What a read has to have seen to show these.
     std::vector<SessionToken> seen;
     bool missed = false;  // changes that cannot be told any more
-    bool level = false;   // all up to the start has been told
+    bool level = false;   // all up to the start or the last gap has been told
     absl::Status refusal;
   };
 
@@ -52,12 +52,15 @@ class NameWatch {
   Follower& follower() { return follower_; }
 
  private:
+  void NameAllAgain();
+
   const Subscription subscription_;
   const uint32_t partitions_;
   const Existing existing_;
   FollowCursors cursors_;
   Follower follower_;
   bool level_ = false;
+  uint64_t level_as_of_ = 1;  // a call
 };
 
 }  // namespace dovetail::replica

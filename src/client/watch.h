@@ -33,10 +33,10 @@ struct Changes {
   std::string session;
   // For a later Watch of the same keys, which goes on after these changes.
   std::string cursor;
-  // Changes were too old to be told. The objects that may have changed and are
-  // still there are named next; those that were removed meanwhile are not.
+  // Changes were too old to be told. All objects that exist are named from here
+  // on, until `caught_up`. The others were removed.
   bool missed = false;
-  // All that happened before the watch began has been named.
+  // All that happened before the watch began, or last `missed`, has been named.
   bool caught_up = false;
   // Not OK: the watch has ended, since its rights were taken away.
   absl::Status status;

@@ -51,7 +51,8 @@ class Watching {
     return std::exchange(named, {});
   }
 
-  Keys named;
+  Keys named;           // since changes were last missed
+  Keys named_at_level;  // the same, when it last caught up
   std::map<std::string, crdt::EventSet> seen;  // when a key was named
   std::string cursor;
   bool missed = false;
@@ -64,6 +65,7 @@ class Watching {
     if (!reply) return false;
     const auto news = watch_->OnAnswer(call.first, reply->answer, now());
     if (!news) return true;
+    if (news->missed) named.clear();
     for (const crdt::ObjectId& object : news->objects) {
       named.insert(object.key);
       for (const SessionToken& token : news->seen) {
@@ -74,6 +76,7 @@ class Watching {
     }
     cursor = watch_->Cursor();
     missed = missed || news->missed;
+    if (news->level && (!level || news->missed)) named_at_level = named;
     level = news->level;
     return true;
   }
@@ -127,6 +130,28 @@ TEST_CASE("Watch: where no journal reaches it says so, and names all") {
   watching.Connect(0);
   CHECK(watching.TakeNamed() == Keys{"cart/1", "cart/2"});
   CHECK(watching.missed);
+}
+
+TEST_CASE("Watch: a gap in one partition is followed by the names of all") {
+  for (const bool resumes : {false, true}) {
+    CAPTURE(resumes);
+    Cluster cluster(1, 16);
+    Keys all;
+    for (int i = 0; i < 100; ++i) all.insert(absl::StrCat("cart/", i));
+    for (const std::string& key : all)
+      REQUIRE(cluster.Write(0, AddTo(key, {"x"})).ok());
+    Watching watching(cluster);
+    CHECK(watching.TakeNamed() == all);
+    REQUIRE(cluster.Write(0, RemoveFrom("cart/7", {"x"})).ok());
+    all.erase("cart/7");
+    cluster.Crash(0);
+    REQUIRE(cluster.Start(0).ok());
+    resumes ? watching.Restart() : watching.Connect(0);
+    watching.Run(absl::Seconds(2));
+    CHECK(watching.missed);
+    CHECK(watching.level);
+    CHECK(watching.named_at_level == all);
+  }
 }
 
 TEST_CASE("Watch: a cursor of other keys, or a part of one, is refused") {

@@ -23,9 +23,11 @@ class Changes:
     """Objects that were written or removed. Each is reported at least once."""
 
     objects: list[Name]
-    #: Some removals were not reported; all existing objects follow.
+    #: Some removals were not reported; all existing objects follow, until
+    #: `caught_up`. The others were removed.
     missed: bool
-    #: Everything from before the start of the watch has been reported.
+    #: Everything from before the start of the watch, or the last `missed`, has
+    #: been reported.
     caught_up: bool
     #: For `watch()`, to continue after these changes. Empty on an edge.
     cursor: bytes = field(repr=False)
