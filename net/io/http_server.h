@@ -1,67 +1,27 @@
-// A small HTTP server for GET requests, on the event loop.
+// A small HTTP/1.1 server, on the event loop.
 //
-// Boost.Beast reads and writes the HTTP. The handler may respond later, so it
-// never holds up the loop. Each connection carries one request. Connections and
-// request sizes are bounded, slow clients are cut off, and a handler that is
-// late results in a 503.
+// Boost.Beast parses the requests. The handler may respond later, so it never
+// holds up the loop. A connection has one request at a time. Connections, sizes
+// and buffered bytes are bounded, and slow clients are cut off.
 #ifndef DOVETAIL_NET_IO_HTTP_SERVER_H_
 #define DOVETAIL_NET_IO_HTTP_SERVER_H_
 
-#include <cstddef>
 #include <functional>
-#include <map>
 #include <memory>
-#include <string>
 
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
-#include "net/io/channel.h"
 #include "net/io/endpoint.h"
 #include "net/io/event_loop.h"
+#include "net/io/http_message.h"
 #include "net/tls/tls_context.h"
 
 namespace dovetail::net {
 
-struct HttpServerOptions {
-  // For one more the oldest is closed that has asked for nothing yet, so that
-  // idle sockets keep nobody out; if all have asked, the new one is.
-  size_t connections_max = 16;
-  size_t request_bytes_max = 8 << 10;
-  // For the request to arrive, and again for the answer to leave.
-  absl::Duration io_timeout = absl::Seconds(10);
-  // For the handler: below Prometheus' own patience of 10 s, so that it gets an
-  // answer that says why.
-  absl::Duration collect_timeout = absl::Seconds(5);
-};
-
-struct HttpRequest {
-  std::string path;
-  std::string query;                           // still percent-encoded
-  std::map<std::string, std::string> headers;  // by lowercase name
-  Channel& channel;  // valid during the handler's call
-  // It has an identity, or uses plaintext where that is allowed.
-  bool admitted = false;
-  // For a protocol upgrade: the handler takes the connection, and does not
-  // respond.
-  std::function<Channel()> take_channel = nullptr;
-
-  std::string Header(const std::string& name) const {
-    const auto found = headers.find(name);
-    return found == headers.end() ? "" : found->second;
-  }
-};
-
-struct HttpResponse {
-  unsigned status = 200;
-  std::string body;
-  const char* type = "text/plain; charset=utf-8";
-};
-
 class HttpServer {
  public:
-  // Call it on the loop's thread. It may be copied and destroyed on any thread.
-  using Respond = std::function<void(HttpResponse)>;
-  using Handler = std::function<void(const HttpRequest&, Respond)>;
+  using Respond = HttpRespond;
+  using Handler = HttpHandler;
 
   // `loop` must outlive it. Errors: of Listener::Open.
   static absl::StatusOr<std::unique_ptr<HttpServer>> Open(
@@ -72,6 +32,10 @@ class HttpServer {
   ~HttpServer();
   HttpServer(const HttpServer&) = delete;
   HttpServer& operator=(const HttpServer&) = delete;
+
+  // Takes no more connections or requests, and ends streams. Calls `done` when
+  // the requests in progress are answered, or after `max`.
+  void Drain(absl::Duration max, std::function<void()> done);
 
   // Where it listens: port 0 has become a number.
   const Endpoint& endpoint() const;
