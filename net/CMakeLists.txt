@@ -77,7 +77,8 @@ if(NOT DOVETAIL_WITH_NODES)
 endif()
 
 # --- Listeners, which `dovetail console` also uses ---------------------------
-add_library(dovetail_http STATIC io/entrance.cc io/http_server.cc)
+add_library(dovetail_http STATIC
+  io/entrance.cc io/http_server.cc io/http_session.cc)
 target_link_libraries(dovetail_http PUBLIC dovetail_transport PRIVATE dovetail_flags)
 
 # --- Peer schema -------------------------------------------------------------
@@ -156,6 +157,7 @@ add_library(dovetail_net STATIC
   rpc/edge_registry.cc
   rpc/follow_calls.cc
   rpc/follow_service.cc
+  rpc/local_client.cc
   rpc/member_lookups.cc
   rpc/rendezvous_server.cc
   rpc/ring_waits.cc

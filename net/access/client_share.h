@@ -69,6 +69,7 @@ class ClientShare : public std::enable_shared_from_this<ClientShare> {
   bool HoldsMost() const { return held_ * all_->clients > all_->bytes; }
 
   size_t connections = 0;
+  size_t requests = 0;      // in progress, of its LocalClients
   size_t follow_bytes = 0;  // of its calls in follow_calls.h
   MembershipCache memberships;
 

@@ -17,6 +17,7 @@
 #include "net/io/socket.h"
 #include "net/io/steady_now.h"
 #include "net/rpc/client_connection.h"
+#include "net/rpc/local_client.h"
 #include "net/rpc/rpc_service.h"
 #include "net/rpc/web_service.h"
 
@@ -100,6 +101,11 @@ class RpcServer::Impl final : private kj::TaskSet::ErrorHandler {
     return numbers;
   }
   void AdmitWebSocket(Channel channel, VerifyToken verify);
+  std::unique_ptr<LocalClient> NewLocalClient(Channel& channel,
+                                              std::optional<User> user);
+  void OnLoginRefused(Channel& channel, const absl::Status& why) {
+    serving_.OnLoginRefused(channel.from(), why);
+  }
   Gate GateOf(Channel& channel, const IdentityName* identity);
   ClientShares& shares() { return shares_; }
   absl::Status Admit(const ClientShare& client, Usage usage);
@@ -217,7 +223,7 @@ void RpcServer::Impl::AdmitWebSocket(Channel channel, VerifyToken verify) {
   DOVETAIL_CHECK(channel.is_websocket());
   if (serving_.drains) return;
   const size_t waiting = open_.awaiting_login.size();
-  const bool is_full = serving_.users.connections + waiting >=
+  const bool is_full = serving_.user_places() + waiting >=
                        serving_.options.users.connections_max;
   if (waiting >= (is_full ? kAwaitingLoginMaxWhenFull : kAwaitingLoginMax))
     open_.awaiting_login.front()->GiveUpPlace(
@@ -248,7 +254,7 @@ absl::StatusOr<UserAccess> RpcServer::Impl::AdmitUser(Connection& connection,
                      " connections to this node, which is the limit "
                      "(user_connections_max)"));
   }
-  if (serving_.users.connections >= options.connections_max &&
+  if (serving_.user_places() >= options.connections_max &&
       !MakeRoom(open_.by_silence,
                 [](const Connection& it) { return it.user_gate != nullptr; })) {
     return absl::ResourceExhaustedError(
@@ -256,6 +262,17 @@ absl::StatusOr<UserAccess> RpcServer::Impl::AdmitUser(Connection& connection,
   }
   connection.AssignToUser(share, gate);
   return UserAccess{share, gate};
+}
+
+std::unique_ptr<LocalClient> RpcServer::Impl::NewLocalClient(
+    Channel& channel, std::optional<User> user) {
+  auto share = shares_.Of(user ? &user->name : channel.peer());
+  auto gate =
+      user ? std::make_shared<Gate>(*std::move(user), serving_.backend.rules,
+                                    AuditOf(channel, "users"))
+           : std::make_shared<Gate>(GateOf(channel, channel.peer()));
+  return std::make_unique<LocalClient>(serving_, std::move(share),
+                                       std::move(gate), channel.from());
 }
 
 // Lines are counted by `topic`, of which there must be few.
@@ -443,6 +460,13 @@ UserNumbers RpcServer::users() const { return impl_->users(); }
 
 void RpcServer::AdmitWebSocket(Channel channel, VerifyToken verify) {
   impl_->AdmitWebSocket(std::move(channel), std::move(verify));
+}
+std::unique_ptr<LocalClient> RpcServer::NewLocalClient(
+    Channel& channel, std::optional<User> user) {
+  return impl_->NewLocalClient(channel, std::move(user));
+}
+void RpcServer::OnLoginRefused(Channel& channel, const absl::Status& why) {
+  impl_->OnLoginRefused(channel, why);
 }
 Gate RpcServer::GateOf(Channel& channel, const IdentityName* who) {
   return impl_->GateOf(channel, who);

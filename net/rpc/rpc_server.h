@@ -24,6 +24,7 @@
 #include <cstddef>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -41,6 +42,8 @@
 #include "replica/request.h"
 
 namespace dovetail::net {
+
+class LocalClient;
 
 // The limits of end users, who connect to the web port.
 struct UserOptions {
@@ -174,6 +177,13 @@ class RpcServer {
   // Serves a WebSocket, which can do nothing until `verify` has accepted a
   // token.
   void AdmitWebSocket(Channel channel, VerifyToken verify);
+
+  // For HTTP. Without `user`, it has the identity of the channel. It must not
+  // outlive the server.
+  std::unique_ptr<LocalClient> NewLocalClient(Channel& channel,
+                                              std::optional<User> user);
+  // Counts and logs it.
+  void OnLoginRefused(Channel& channel, const absl::Status& why);
 
   // For clients of another protocol (src/redis/): an identity has the same
   // rights, share and limits there as here.

@@ -37,6 +37,10 @@ struct Serving {
   ClientRates user_rates{options.users.rate, "user"};
   UploadBudget uploads{options.users.upload_bytes_per_day};
   UserNumbers users = {};
+  size_t user_requests = 0;  // in progress, of LocalClients
+
+  size_t user_places() const { return users.connections + user_requests; }
+  void OnLoginRefused(const std::string& address, const absl::Status& why);
 };
 
 // What a connection owes, and whether its client ends it by itself.

@@ -122,10 +122,7 @@ class WebService final : public wire::Dovetail::Server {
   }
 
   void RefuseLogin(const absl::Status& why, LoginContext context) {
-    ++serving_.users.logins_refused;
-    serving_.log.Say("login",
-                     absl::StrCat("refused a login from ", owed_->address, ": ",
-                                  why.message()));
+    serving_.OnLoginRefused(owed_->address, why);
     EncodeError(why, context.getResults().initError());
   }
 
@@ -142,6 +139,13 @@ class WebService final : public wire::Dovetail::Server {
 #pragma GCC diagnostic pop
 
 }  // namespace
+
+void Serving::OnLoginRefused(const std::string& address,
+                             const absl::Status& why) {
+  ++users.logins_refused;
+  log.Say("login",
+          absl::StrCat("refused a login from ", address, ": ", why.message()));
+}
 
 kj::Own<wire::Dovetail::Server> MakeWebService(Serving& serving,
                                                std::shared_ptr<Owed> owed,
