@@ -189,6 +189,15 @@ absl::Status CheckConditions(StateView& state,
   return absl::OkStatus();
 }
 
+std::optional<std::string> VersionOf(const ObservedToken& token) {
+  for (const auto& [path, leaf] : token.leaves) {
+    if (HasOmittedRoot(leaf.entries)) return std::nullopt;
+  }
+  return ObservedToken{token.object, token.scope,
+                       SignificantUnder(token.scope, token)}
+      .Encode();
+}
+
 absl::Status MarkConditionFailed(absl::Status status,
                                  std::optional<uint32_t> index) {
   status.SetPayload(kConditionFailedMark,

@@ -6,6 +6,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <string>
 
 #include "absl/status/status.h"
 #include "absl/types/span.h"
@@ -22,6 +23,11 @@ bool HasConditions(absl::Span<const Operation> operations);
 absl::Status CheckConditions(StateView& state,
                              absl::Span<const Operation> operations,
                              uint64_t now_ms);
+
+// The same bytes for the tokens of two reads of a whole object exactly if
+// kRequireUnchanged finds no change between them. Nullopt for a document that
+// is too large to compare.
+std::optional<std::string> VersionOf(const ObservedToken& token);
 
 // The mark is a payload of a FailedPrecondition, and travels with it.
 absl::Status MarkConditionFailed(absl::Status status,

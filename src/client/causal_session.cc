@@ -143,6 +143,8 @@ class CausalSession::Impl final : public internal::Submitter,
 CausalSession::CausalSession(internal::Submitter& client)
     : impl_(std::make_shared<Impl>(client)) {}
 
+internal::Submitter& CausalSession::submitter() { return *impl_; }
+
 Bucket CausalSession::bucket(absl::string_view name) {
   return Bucket(internal::PlaceOfBucket(*impl_, name));
 }

@@ -72,10 +72,12 @@ class CausalSession {
   // nothing is added.
   absl::Status Restore(absl::string_view saved);
 
- private:
-  friend class Client;
-  class Impl;
+  // For the library's own front ends. `client` must outlive it.
   explicit CausalSession(internal::Submitter& client);
+  internal::Submitter& submitter();
+
+ private:
+  class Impl;
 
   std::shared_ptr<Impl> impl_;
 };

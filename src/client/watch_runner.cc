@@ -65,19 +65,25 @@ absl::Status WatchRunner::Start(absl::string_view cursor) {
   if (!answer.refusals.empty()) {
     return absl::PermissionDeniedError(answer.refusals.front().why);
   }
-  Begin();
-  return absl::OkStatus();
+  return Begin();
 }
 
-void WatchRunner::Begin() {
+void WatchRunner::Resume() {
+  is_paused_ = false;
+  caller_->Post([this] { TakeAnswers(); });
+}
+
+absl::Status WatchRunner::Begin(absl::string_view cursor) {
+  if (!cursor.empty()) DOVETAIL_RETURN_IF_ERROR(watch_.Resume(cursor));
   DOVETAIL_CHECK(caller_->Post([this] {
     Turn();
     MonitorConnection();
   }));
+  return absl::OkStatus();
 }
 
 void WatchRunner::Turn() {
-  if (ended_ || news_) return;
+  if (ended_ || news_ || is_paused_) return;
   const absl::Duration now = SteadyNow();
   replica::Follower& follower = watch_.follower();
   if (follower.WantsOtherGateway()) {
@@ -105,7 +111,7 @@ void WatchRunner::Turn() {
 }
 
 void WatchRunner::TakeAnswers() {
-  while (!ended_ && !news_ && !answers_.empty()) {
+  while (!ended_ && !news_ && !is_paused_ && !answers_.empty()) {
     const auto [call, answer] = std::move(answers_.front());
     answers_.pop_front();
     news_ = watch_.OnAnswer(call, answer, SteadyNow());

@@ -43,8 +43,11 @@ class WatchRunner {
 
   // Blocks to check the permission. Errors: as of Client::Watch.
   absl::Status Start(absl::string_view cursor);
-  // Instead of that: without a cursor, and a refusal comes as a change.
-  void Begin();
+  // Instead of that: a refusal comes as a change. Errors: of the cursor.
+  absl::Status Begin(absl::string_view cursor = "");
+  // On the caller's thread. In between, it asks for nothing and tells nothing.
+  void Pause() { is_paused_ = true; }
+  void Resume();
   absl::Status trouble() const;
   Caller& caller() { return *caller_; }
 
@@ -70,6 +73,7 @@ class WatchRunner {
   std::optional<replica::NameWatch::News> news_;
   std::map<replica::PartitionId, SealedView> sealed_;
   bool ended_ = false;
+  bool is_paused_ = false;
   absl::Duration turn_at_ = absl::InfiniteDuration();
 
   mutable std::mutex mutex_;

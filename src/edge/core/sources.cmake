@@ -36,8 +36,8 @@ set(edge_core_names identity_name.cc io/endpoint.cc tls/session_owner.cc)
 
 # In src/client/.
 set(edge_core_client
-  answers.cc dispatcher.cc in_flight.cc json_draft.cc list_insert.cc
-  live_refresher.cc login.cc make_lookup.cc packing.cc queries.cc
+  answers.cc change_reader.cc dispatcher.cc in_flight.cc json_draft.cc
+  list_insert.cc live_refresher.cc login.cc make_lookup.cc packing.cc queries.cc
   saved_session.cc sealed_view.cc session.cc watch_runner.cc whole_read.cc
   write_order.cc)
 
