@@ -17,6 +17,7 @@ add_library(dovetail_cli STATIC
   shared_options.cc
   usage.cc
   value_forms.cc
+  watch_command.cc
   admin/autopilot_commands.cc
   admin/backup_catalog.cc
   admin/backup_commands.cc
@@ -70,7 +71,7 @@ set_source_files_properties(
   command_line.cc edge_commands.cc value_forms.cc shared_options.cc
   document_commands.cc inspection_commands.cc usage.cc bulk/range_commands.cc
   json/commands.cc json/transfer_commands.cc query_commands.cc
-  schema_commands.cc
+  schema_commands.cc watch_command.cc
   PROPERTIES UNITY_GROUP arguments)
 batch_by_folder(dovetail_cli)
 find_library(CSV_LIBRARY csv REQUIRED)

@@ -34,6 +34,7 @@
 #include "src/cli/shared_options.h"
 #include "src/cli/usage.h"
 #include "src/cli/value_forms.h"
+#include "src/cli/watch_command.h"
 #include "src/client/client.h"
 
 namespace dovetail::cli {
@@ -125,6 +126,8 @@ CommandLine::CommandLine(const Streams& streams) : streams_(streams) {
   AddObjects();
   AddQueryCommands(app_, words_.shared,
                    [this](auto make_job) { chosen_ = std::move(make_job); });
+  AddWatchCommand(app_,
+                  [this](auto make_job) { chosen_ = std::move(make_job); });
   AddExpiry();
   AddInspectionCommands(app_, words_.shared, [this](Job job) {
     chosen_ = [job]() -> absl::StatusOr<Job> { return job; };

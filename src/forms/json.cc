@@ -17,6 +17,7 @@
 #include "net/byte_order_mark.h"
 #include "replica/hash.h"
 #include "src/forms/json_line.h"
+#include "src/forms/json_members.h"
 #include "src/forms/json_tree.h"
 #include "src/forms/operation.h"
 #include "src/forms/words.h"
@@ -143,34 +144,6 @@ void ReadOut(const replica::ReadReply& reply, OperationKind kind, Json& out) {
 
 // --- In --------------------------------------------------------------------
 
-absl::Status Wrong(absl::string_view member, absl::string_view must_be) {
-  return absl::InvalidArgumentError(
-      absl::StrCat("\"", member, "\" must be ", must_be));
-}
-
-absl::StatusOr<std::string> BytesIn(const Json& json,
-                                    absl::string_view member) {
-  if (json.is_string()) return json.get<std::string>();
-  if (json.is_object() && json.size() == 1 && json.contains("base64") &&
-      json["base64"].is_string()) {
-    std::string bytes;
-    if (absl::Base64Unescape(json["base64"].get<std::string>(), &bytes)) {
-      return bytes;
-    }
-  }
-  return Wrong(member, "a string or {\"base64\":\"…\"}");
-}
-
-absl::StatusOr<int64_t> IntegerIn(const Json& json, absl::string_view member) {
-  if (json.is_number_unsigned()) {
-    const uint64_t number = json.get<uint64_t>();
-    if (number <= uint64_t{INT64_MAX}) return static_cast<int64_t>(number);
-  } else if (json.is_number_integer()) {
-    return json.get<int64_t>();
-  }
-  return Wrong(member, "a 64-bit integer");
-}
-
 absl::StatusOr<std::vector<std::string>> ListIn(const Json& json,
                                                 absl::string_view member,
                                                 size_t max) {
@@ -234,8 +207,7 @@ absl::Status ArgumentIn(const std::string& name, const Json& json,
     if (limit < 0) return Wrong(name, "0 or greater");
     out.limit = static_cast<uint64_t>(limit);
   } else if (name == "want_token") {
-    if (!json.is_boolean()) return Wrong(name, "true or false");
-    out.want_token = json.get<bool>();
+    DOVETAIL_ASSIGN_OR_RETURN(out.want_token, FlagIn(json, name));
   } else {
     return absl::InvalidArgumentError(
         absl::StrCat("unknown member ", crdt::QuoteJson(name)));
@@ -406,10 +378,14 @@ std::string ObjectJson(const ObjectId& object) {
   return Dump(ObjectOut(object));
 }
 
-std::string ErrorJson(OperationKind kind, const absl::Status& status) {
+Json ErrorTree(OperationKind kind, const absl::Status& status) {
   Json out = Json::object();
   ErrorOut(status, kind, out);
-  return Dump(out);
+  return out;
+}
+
+std::string ErrorJson(OperationKind kind, const absl::Status& status) {
+  return Dump(ErrorTree(kind, status));
 }
 
 std::string StatusJson(const NodeStatus& status) {

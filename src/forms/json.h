@@ -25,6 +25,7 @@
 #include "absl/strings/string_view.h"
 #include "replica/ids.h"
 #include "src/client/types.h"
+#include "src/forms/json_tree.h"
 
 namespace dovetail::forms {
 
@@ -59,6 +60,7 @@ std::string ObjectJson(const ObjectId& object);
 std::string StatusJson(const NodeStatus& status);
 std::string DigestsJson(const NodeDigests& digests);
 // {"ok":false,"code":…,"message":…,"maybe":…}
+Json ErrorTree(OperationKind kind, const absl::Status& status);
 std::string ErrorJson(OperationKind kind, const absl::Status& status);
 
 // "UNAVAILABLE"
