@@ -62,3 +62,4 @@ export type {
 export type { Mode } from "./target.js";
 export type { Data } from "./text.js";
 export type * from "./values.js";
+export type { Change, Changes, WatchOptions } from "./watch.js";

@@ -7,6 +7,7 @@ import type { Written } from "./results.js";
 import type { Runtime } from "./runtime.js";
 import { BatchTarget, DirectTarget } from "./target.js";
 import type { Data } from "./text.js";
+import { watch, type Changes, type WatchOptions } from "./watch.js";
 
 export interface Batch {
   /** Returns a bucket whose handles write to this batch. */
@@ -50,6 +51,19 @@ export class Database extends NeverProxied {
 
 /** Sends each call to a node. */
 export class Client extends Database {
+  readonly #closed = new AbortController();
+
+  /** Yields the objects of a bucket, and then their changes, in pages. */
+  watch(bucket: Data, options: WatchOptions = {}): AsyncGenerator<Changes> {
+    checkNames(options, ["prefix", "cursor", "signal"]);
+    return watch(this.runtime, bucket, options, this.#closed.signal);
+  }
+
+  override close(): Promise<void> {
+    this.#closed.abort();
+    return super.close();
+  }
+
   /** Rejects with the reason while a live value or query is not up to date. */
   async checkLive(): Promise<void> {
     checked(await this.runtime.call(request("checkLive")));

@@ -10,6 +10,8 @@
 #include "absl/strings/str_cat.h"
 #include "crdt/check.h"
 #include "src/c/options.h"
+#include "src/client/answers.h"
+#include "src/client/change_reader.h"
 #include "src/client/make_lookup.h"
 #include "src/client/queries.h"
 #include "src/client/turn_caller.h"
@@ -18,6 +20,7 @@
 namespace dovetail::js {
 namespace {
 
+using internal::ChangeReader;
 using internal::TurnCaller;
 
 // The part of one watch in a connection, which other watches may share.
@@ -82,8 +85,32 @@ struct WatchFeed final : ChangeFeed {
 
   ByNumber& all;
   size_t number = 0;
+  // One of the two.
   std::optional<internal::WatchRunner> runner;
+  std::optional<ChangeReader> reader;
 };
+
+// For src/js/src/watch.ts.
+c_interface::Outcome OutcomeOfPage(ChangeReader::Page page, uint64_t number) {
+  Listing listing;
+  for (size_t i = 0; i < page.values.size(); ++i) {
+    ObjectId& object = page.changes.objects[i];
+    auto value = internal::ToView(std::move(page.values[i]));
+    if (value.ok()) {
+      listing.objects.push_back(std::move(object));
+      listing.values.push_back(*std::move(value));
+    } else {
+      listing.unreadable.push_back(
+          {std::move(object), std::string(value.status().message())});
+    }
+  }
+  listing.more = !page.changes.caught_up;
+  c_interface::Outcome outcome = c_interface::OutcomeOf(std::move(listing));
+  outcome.changed = page.changes.missed;
+  outcome.draft = std::move(page.changes.cursor);
+  outcome.candidates = number;
+  return outcome;
+}
 
 class ClientDatabase final : public Database {
  public:
@@ -102,10 +129,56 @@ class ClientDatabase final : public Database {
   }
   internal::Lister& lister() override { return caller_; }
 
-  // Watches share a connection to a web port, of which a user has few. Other
-  // ports may be those of a release that holds one call for each connection.
   absl::StatusOr<std::unique_ptr<ChangeFeed>> Follow(
       const replica::Subscription& keys, Tell tell) override {
+    DOVETAIL_ASSIGN_OR_RETURN(NewFeed it, MakeFeed());
+    it.feed->runner.emplace(std::move(it.caller), it.ask, keys,
+                            caller_.partitions(),
+                            internal::FeedFromWatch(std::move(tell)),
+                            replica::NameWatch::Existing::kSkipped);
+    DOVETAIL_RETURN_IF_ERROR(it.feed->runner->Begin());
+    return std::move(it.feed);
+  }
+
+  absl::Status Start(uint64_t id, absl::string_view method,
+                     Arguments& in) override {
+    if (method == "watch") return StartWatch(id, in);
+    if (method == "watchNext") {
+      const uint64_t number = in.Number();
+      for (const auto& [request, watch] : watches_) {
+        if (watch.number == number) watch.feed->reader->Next();
+      }
+    } else if (method == "checkLive") {
+      for (const auto& [number, feed] : feeds_) {
+        DOVETAIL_RETURN_IF_ERROR(feed->runner ? feed->runner->trouble()
+                                              : feed->reader->trouble());
+      }
+    } else {
+      return absl::InvalidArgumentError(absl::StrCat(method, " needs an edge"));
+    }
+    output_.Reply(id, Encode({}));
+    return absl::OkStatus();
+  }
+  void Cancel(uint64_t id) override { watches_.erase(id); }
+  void Close() override {
+    watches_.clear();
+    caller_.Stop();
+  }
+
+ private:
+  struct NewFeed {
+    std::unique_ptr<WatchFeed> feed;
+    std::unique_ptr<WatchCaller> caller;
+    internal::WatchRunner::Ask ask;
+  };
+  struct Watch {
+    uint64_t number = 0;  // JavaScript's
+    std::unique_ptr<WatchFeed> feed;
+  };
+
+  // Watches share a connection to a web port, of which a user has few. Other
+  // ports may be those of a release that holds one call for each connection.
+  absl::StatusOr<NewFeed> MakeFeed() {
     const bool is_web = nodes_.front().is_url();
     if (is_web && feeds_.size() >= kUserWatchesMax) {
       return absl::ResourceExhaustedError(absl::StrCat(
@@ -124,25 +197,30 @@ class ClientDatabase final : public Database {
                          std::string bytes, absl::Duration timeout, auto done) {
       own.Follow(std::move(bytes), timeout, watch, std::move(done));
     };
-    feed->runner.emplace(std::move(caller), ask, keys, caller_.partitions(),
-                         internal::FeedFromWatch(std::move(tell)),
-                         replica::NameWatch::Existing::kSkipped);
-    feed->runner->Begin();
-    return feed;
+    return NewFeed{std::move(feed), std::move(caller), ask};
   }
 
-  absl::Status Start(uint64_t id, absl::string_view method,
-                     Arguments& /*in*/) override {
-    if (method != "checkLive")
-      return absl::InvalidArgumentError(absl::StrCat(method, " needs an edge"));
-    for (const auto& [number, feed] : feeds_)
-      DOVETAIL_RETURN_IF_ERROR(feed->runner->trouble());
-    output_.Reply(id, Encode({}));
+  absl::Status StartWatch(uint64_t id, Arguments& in) {
+    const uint64_t number = in.Number();
+    const replica::Subscription keys{in.Text(), in.Text()};
+    DOVETAIL_RETURN_IF_ERROR(replica::Validate(keys));
+    DOVETAIL_ASSIGN_OR_RETURN(NewFeed it, MakeFeed());
+    const auto reply = [this, id, pages = uint64_t{0}](
+                           absl::StatusOr<ChangeReader::Page> page) mutable {
+      output_.Reply(id,
+                    Encode(page.ok() ? OutcomeOfPage(*std::move(page), pages++)
+                                     : c_interface::Outcome{page.status()}));
+      // JavaScript does not cancel what has failed.
+      if (!page.ok()) caller_.Post([this, id] { Cancel(id); });
+    };
+    it.feed->reader.emplace(std::move(it.caller), it.ask, keys,
+                            caller_.partitions(), ChangeReader::Values::kWhole,
+                            reply);
+    DOVETAIL_RETURN_IF_ERROR(it.feed->reader->Begin(in.View()));
+    watches_[id] = {number, std::move(it.feed)};
     return absl::OkStatus();
   }
-  void Close() override { caller_.Stop(); }
 
- private:
   internal::Platform& platform_;
   Output& output_;
   const std::vector<net::Endpoint> nodes_;
@@ -150,6 +228,7 @@ class ClientDatabase final : public Database {
   TurnCaller caller_;
   std::weak_ptr<TurnCaller> for_watches_;
   WatchFeed::ByNumber feeds_;
+  std::map<uint64_t, Watch> watches_;  // by request
 };
 
 }  // namespace
