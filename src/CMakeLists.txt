@@ -23,5 +23,6 @@ add_subdirectory(bench)
 # --- End of the client's side ------------------------------------------------
 # --- The nodes' side ---------------------------------------------------------
 add_subdirectory(redis)
+add_subdirectory(http)
 add_subdirectory(web)
 add_subdirectory(server)

@@ -50,9 +50,11 @@ struct Config {
   uint32_t bootstrap_expect = 0;
   std::string zone;  // of this node
   std::string region;
-  std::string listen;                // HOST:PORT
-  std::string peer_listen;           // HOST:PORT
-  std::string metrics_listen;        // HOST:PORT; empty: no metrics
+  std::string listen;          // HOST:PORT
+  std::string peer_listen;     // HOST:PORT
+  std::string metrics_listen;  // HOST:PORT; empty: no metrics
+  std::string http_listen;     // HOST:PORT; empty: no HTTP port
+  std::vector<std::string> http_hosts;
   std::string redis_listen;          // HOST:PORT; empty: no clients of Redis
   std::string redis_cluster_listen;  // the same of Redis Cluster
   // An empty host, or port 0, is filled in by advertise.h.
@@ -139,6 +141,7 @@ struct Config {
   std::optional<net::Endpoint> metrics_endpoint;
   std::optional<net::Endpoint> redis_endpoint;
   std::optional<net::Endpoint> redis_cluster_endpoint;
+  std::optional<net::Endpoint> http_endpoint;
   std::optional<net::Endpoint> web_endpoint;
 
   // By a file or a flag. Else a node goes by its cores (cores.h).

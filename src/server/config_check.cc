@@ -162,6 +162,16 @@ absl::Status CheckRedis(Config& config) {
                             "; set a nonzero port"));
 }
 
+absl::Status CheckHttp(Config& config) {
+  if (config.http_listen.empty()) {
+    return config.http_hosts.empty()
+               ? absl::OkStatus()
+               : Wrong("http_hosts", "requires http_listen");
+  }
+  return CheckEndpoint("http_listen", config.http_listen, config,
+                       config.http_endpoint.emplace());
+}
+
 absl::Status CheckWeb(Config& config) {
   if (config.web_listen.empty()) return absl::OkStatus();
   const auto endpoint = net::ParseEndpoint(config.web_listen);
@@ -252,6 +262,7 @@ absl::Status Check(Config& config) {
                                            config.metrics_listen, config,
                                            config.metrics_endpoint.emplace()));
   }
+  DOVETAIL_RETURN_IF_ERROR(CheckHttp(config));
   DOVETAIL_RETURN_IF_ERROR(CheckWeb(config));
   return CheckRedis(config);
 }

@@ -305,12 +305,15 @@ void WatchFiles(net::EventLoop& loop, const Config& config,
   loop.After(kWatchFilesEvery, [&] { WatchFiles(loop, config, database); });
 }
 
-// Ends the loop once the clients at both ports have their answers, and those of
+// Ends the loop once the clients at all ports have their answers, and those of
 // other nodes are served elsewhere.
-void Drain(net::EventLoop& loop, net::Node& node, redis::Door* door) {
-  const auto ended = [&loop, left = std::make_shared<int>(door ? 3 : 2)] {
+void Drain(net::EventLoop& loop, net::Node& node, const RedisService& service,
+           const HttpPorts& ports) {
+  redis::Door* const door = service.door.get();
+  const auto ended = [&loop, left = std::make_shared<int>(door ? 4 : 3)] {
     if (--*left == 0) loop.Stop();
   };
+  ports.Drain(kDrainMax, ended);
   if (door != nullptr) door->Drain(kDrainMax, ended);
   node.Drain(kDrainMax, ended);
   net::LeaveHomes(loop, node.host(), kDrainMax, ended);
@@ -365,11 +368,9 @@ int Serve(const Config& config, Belonging& belonging,
   if (credentials.trust != nullptr) reloading.emplace(loop, credentials);
   std::unique_ptr<net::Node> node;
   RedisService service;
-  absl::StatusOr<std::unique_ptr<web::WebPort>> web_port = nullptr;
+  HttpPorts ports;
   const auto drain = [&] {
-    if (std::exchange(stopping, true)) return;
-    web_port = nullptr;
-    Drain(loop, *node, service.door.get());
+    if (!std::exchange(stopping, true)) Drain(loop, *node, service, ports);
   };
   boost::asio::signal_set signals(loop.context(), SIGTERM, SIGINT);
   OnStopSignal(loop, signals, [&] {
@@ -380,7 +381,7 @@ int Serve(const Config& config, Belonging& belonging,
   if (!actor.ok()) return Fail(kExitFailed, actor.status().message());
   net::Node::Hooks hooks = HooksOf(config, state, storage);
   hooks.counters = [&] { return CountersOf(service, log); };
-  hooks.token_keys = [&] { return TokenKeysOf(web_port); };
+  hooks.token_keys = [&] { return ports.TokenKeys(); };
   hooks.handed_over = [&] {
     spdlog::info("restored: the owners have all the data of {}",
                  config.restore);
@@ -410,14 +411,16 @@ int Serve(const Config& config, Belonging& belonging,
                                 DoorOptionsOf(told, credentials, shares));
   if (!begun.ok()) return Fail(kExitFailed, begun.status().message());
   service = *std::move(begun);
-  web_port = OpenWebPort(loop, *node, config);
-  if (!web_port.ok()) return Fail(kExitFailed, web_port.status().message());
+  auto http = OpenHttpPorts(loop, *node, config, shares, credentials.trust);
+  if (!http.ok()) return Fail(kExitFailed, http.status().message());
+  ports = *std::move(http);
   loop.Post([line = ReadyLine(config, state, *node, *actor)] {
     Announce(ServiceState::kReady, line);
   });
   loop.Run();
 
   service = {};
+  ports = {};
   const int exit = Stop(config, *node);
   if (!restored) return exit;
   const absl::Status done = FinishRestore(config, belonging.expiry_suspended);

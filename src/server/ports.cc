@@ -40,6 +40,7 @@ absl::Status CheckPorts(const Config& config) {
       {"", config.client_endpoint},
       {"", config.peer_endpoint},
       {"metrics_listen: ", config.metrics_endpoint},
+      {"http_listen: ", config.http_endpoint},
       {"web_listen: ", config.web_endpoint},
       {"redis_listen: ", config.redis_endpoint},
       {"redis_cluster_listen: ", config.redis_cluster_endpoint}};
@@ -61,7 +62,8 @@ absl::Status CheckPorts(const Config& config) {
 DescriptorShares ShareOutDescriptors(const Config& config) {
   const uint64_t descriptors = RaiseDescriptorLimit();
   const size_t wanted = net::RpcServerOptions().connections_max;
-  const size_t ports = config.redis_endpoint ? 2 : 1;
+  const size_t ports =
+      1 + (config.redis_endpoint ? 1 : 0) + (config.http_endpoint ? 1 : 0);
   const uint64_t files = CountDataFiles(config.data_dir);
   const size_t for_web =
       config.web_endpoint ? config.web_connections_max + web::kWebHandshakesMax

@@ -316,8 +316,13 @@ std::vector<Setting> RedisRows() {
 
 std::vector<Setting> WebRows() {
   return {
+      Parsed("http_listen", &Config::http_listen, SetText, "",
+             "HOST:PORT for the HTTP API, with the identities of `listen`"),
+      Parsed("http_hosts", &Config::http_hosts, SetList, "",
+             "domain names under which http_listen takes plaintext,\n"
+             "separated by commas"),
       Parsed("web_listen", &Config::web_listen, SetText, "",
-             "HOST:PORT for the WebSockets of browsers and other end users"),
+             "HOST:PORT for the WebSockets and HTTP requests of end users"),
       Parsed("web_certificate", &Config::web_certificate, SetText, "",
              "TLS key and certificate of web_listen, in one file or "
              "as\nKEY,CHAIN"),

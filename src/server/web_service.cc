@@ -39,24 +39,48 @@ absl::Status CheckWebFiles(const Config& config) {
                    : Wrong("web_certificate", read.message());
 }
 
-absl::StatusOr<std::unique_ptr<web::WebPort>> OpenWebPort(
-    net::EventLoop& loop, net::Node& node, const Config& config) {
-  // A restore only hands off data.
-  if (!config.web_endpoint || !config.restore.empty()) return nullptr;
-  DOVETAIL_ASSIGN_OR_RETURN(
-      auto port,
-      web::WebPort::Open(
-          loop, node.clients(),
-          {*config.web_endpoint, config.web_certificate, config.web_origins,
-           IssuerOf(config), [&node] { return node.CheckReady(); }}));
-  spdlog::info("listening for end users on {}", ToString(port->url()));
-  return port;
+absl::StatusOr<HttpPorts> OpenHttpPorts(net::EventLoop& loop, net::Node& node,
+                                        const Config& config,
+                                        const DescriptorShares& shares,
+                                        std::shared_ptr<net::Trust> trust) {
+  HttpPorts ports;
+  if (!config.restore.empty()) return ports;  // it only hands off data
+  if (config.web_endpoint) {
+    DOVETAIL_ASSIGN_OR_RETURN(
+        ports.web, web::WebPort::Open(
+                       loop, node.clients(),
+                       {.listen = *config.web_endpoint,
+                        .certificate = config.web_certificate,
+                        .origins = config.web_origins,
+                        .issuer = IssuerOf(config),
+                        .check_ready = [&node] { return node.CheckReady(); },
+                        .users_max = shares.user_connections}));
+    spdlog::info("listening for end users on {}", ToString(ports.web->url()));
+  }
+  if (config.http_endpoint) {
+    DOVETAIL_ASSIGN_OR_RETURN(
+        ports.http,
+        http::HttpPort::Open(loop, node.clients(),
+                             {*config.http_endpoint, config.http_hosts,
+                              shares.client_connections, std::move(trust)}));
+    spdlog::info("listening for HTTP clients on {}",
+                 ToString(ports.http->server().endpoint()));
+  }
+  return ports;
 }
 
-std::optional<net::TokenKeysReport> TokenKeysOf(
-    const absl::StatusOr<std::unique_ptr<web::WebPort>>& port) {
-  if (!port.ok() || *port == nullptr) return std::nullopt;
-  return (*port)->token_keys();
+void HttpPorts::Drain(absl::Duration max,
+                      const std::function<void()>& done) const {
+  const auto ended = [done, left = std::make_shared<int>(2)] {
+    if (--*left == 0) done();
+  };
+  web ? web->server().Drain(max, ended) : ended();
+  http ? http->server().Drain(max, ended) : ended();
+}
+
+std::optional<net::TokenKeysReport> HttpPorts::TokenKeys() const {
+  if (web == nullptr) return std::nullopt;
+  return web->token_keys();
 }
 
 }  // namespace dovetail::server

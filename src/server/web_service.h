@@ -1,13 +1,16 @@
-// The web port of a node, from its settings.
+// The web port and the HTTP port of a node, from its settings.
 #ifndef DOVETAIL_SRC_SERVER_WEB_SERVICE_H_
 #define DOVETAIL_SRC_SERVER_WEB_SERVICE_H_
 
+#include <functional>
 #include <memory>
 #include <optional>
 
 #include "absl/status/statusor.h"
 #include "net/node.h"
+#include "src/http/http_port.h"
 #include "src/server/config.h"
+#include "src/server/process.h"
 #include "src/web/web_port.h"
 
 namespace dovetail::server {
@@ -16,14 +19,21 @@ namespace dovetail::server {
 // InvalidArgument.
 absl::Status CheckWebFiles(const Config& config);
 
-// Null without web_listen. It must be destroyed before the node is stopped.
-absl::StatusOr<std::unique_ptr<web::WebPort>> OpenWebPort(net::EventLoop& loop,
-                                                          net::Node& node,
-                                                          const Config& config);
+// They must be destroyed before the node is stopped.
+struct HttpPorts {
+  std::unique_ptr<web::WebPort> web;     // null without web_listen
+  std::unique_ptr<http::HttpPort> http;  // null without http_listen
 
-// For Node::Hooks::token_keys. `port` is a result of OpenWebPort.
-std::optional<net::TokenKeysReport> TokenKeysOf(
-    const absl::StatusOr<std::unique_ptr<web::WebPort>>& port);
+  // As HttpServer::Drain, for both.
+  void Drain(absl::Duration max, const std::function<void()>& done) const;
+  // For Node::Hooks::token_keys.
+  std::optional<net::TokenKeysReport> TokenKeys() const;
+};
+
+absl::StatusOr<HttpPorts> OpenHttpPorts(net::EventLoop& loop, net::Node& node,
+                                        const Config& config,
+                                        const DescriptorShares& shares,
+                                        std::shared_ptr<net::Trust> trust);
 
 }  // namespace dovetail::server
 

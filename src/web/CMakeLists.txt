@@ -2,5 +2,5 @@
 add_library(dovetail_web STATIC
   http_get.cc issuer.cc key_cache.cc key_set.cc token_check.cc web_port.cc)
 target_link_libraries(dovetail_web
-  PUBLIC dovetail_net
+  PUBLIC dovetail_http_api dovetail_net
   PRIVATE ${CJOSE_LIBRARY} dovetail_files dovetail_flags)

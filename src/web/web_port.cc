@@ -8,14 +8,23 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
 #include "crdt/check.h"
+#include "src/http/problem.h"
 
 namespace dovetail::web {
 namespace {
 
 constexpr absl::Duration kUpgradeTimeout = absl::Seconds(5);
-// Browsers send the cookies of the site, which this port ignores.
-constexpr size_t kUpgradeRequestBytesMax = 32 << 10;
-constexpr size_t kPendingRequestsMax = 256;
+constexpr size_t kIdleConnectionsMax = 256;
+
+// Credentials are never ambient, so any origin that may connect may also read.
+constexpr char kCorsHeaders[] =
+    "Vary: Origin\r\n"
+    "Access-Control-Expose-Headers: ETag, Retry-After, Dovetail-Session, "
+    "Dovetail-Expires-Ms\r\n";
+constexpr char kPreflightHeaders[] =
+    "Access-Control-Allow-Methods: GET, HEAD, PUT, PATCH, DELETE, POST\r\n"
+    "Access-Control-Allow-Headers: Authorization, *\r\n"
+    "Access-Control-Max-Age: 7200\r\n";
 
 }  // namespace
 
@@ -25,9 +34,9 @@ WebPort::WebPort(net::EventLoop& loop, net::RpcServer& server,
       server_(server),
       options_(std::move(options)),
       issuer_(std::make_shared<Issuer>(loop, options_.issuer)),
-      log_(loop, [log = options_.issuer.log](absl::string_view line) {
-        log(std::string(line));
-      }) {}
+      log_(loop, [log = options_.issuer.log](
+                     absl::string_view line) { log(std::string(line)); }),
+      api_(loop, server, {std::bind_front(&Issuer::Verify, issuer_)}) {}
 
 absl::StatusOr<std::unique_ptr<WebPort>> WebPort::Open(net::EventLoop& loop,
                                                        net::RpcServer& server,
@@ -39,10 +48,12 @@ absl::StatusOr<std::unique_ptr<WebPort>> WebPort::Open(net::EventLoop& loop,
         std::bind_front(&WebPort::CheckCertificate, port.get()));
     DOVETAIL_ASSIGN_OR_RETURN(port->trust_, net::Trust::OpenForWeb(files));
   }
+  net::HttpServerOptions limits = dovetail::http::ServerOptions();
+  limits.idle_max = kIdleConnectionsMax;
+  limits.connections_max = kIdleConnectionsMax + port->options_.users_max;
   DOVETAIL_ASSIGN_OR_RETURN(
       port->http_,
-      net::HttpServer::Open(loop, port->options_.listen,
-                            {kPendingRequestsMax, kUpgradeRequestBytesMax},
+      net::HttpServer::Open(loop, port->options_.listen, limits,
                             std::bind_front(&WebPort::Handle, port.get()),
                             port->trust_));
   port->issuer_->Start();
@@ -57,7 +68,16 @@ net::Endpoint WebPort::url() const {
 
 void WebPort::Handle(const net::HttpRequest& request,
                      const net::HttpServer::Respond& respond) {
-  if (!absl::EqualsIgnoreCase(request.Header("upgrade"), "websocket")) {
+  const bool upgrades =
+      absl::EqualsIgnoreCase(request.Header("upgrade"), "websocket");
+  if (!upgrades && request.path.starts_with("/v1/"))
+    return ServeApi(request, respond);
+  if (request.method != "GET") {
+    return respond({.status = 405,
+                    .body = "the routes of the HTTP API begin with /v1/\n",
+                    .headers = "Allow: GET, HEAD\r\n"});
+  }
+  if (!upgrades) {
     if (request.path != "/ready") {
       return respond(
           {426,
@@ -70,18 +90,40 @@ void WebPort::Handle(const net::HttpRequest& request,
     return respond(is_ready ? net::HttpResponse{200, "ready\n"}
                             : net::HttpResponse{503, "not ready\n"});
   }
+  if (const absl::Status may = CheckAccess(request); !may.ok())
+    return respond({403, absl::StrCat(may.message(), "\n")});
+  if (request.take_channel == nullptr)
+    return respond({400, "an upgrade cannot be pipelined\n"});
+  Upgrade(request);
+}
+
+absl::Status WebPort::CheckAccess(const net::HttpRequest& request) {
   if (trust_ != nullptr && !request.channel.is_tls())
-    return respond({403, "this port needs wss://\n"});
+    return absl::PermissionDeniedError("this port needs wss:// or https://");
   // Only browsers send an origin.
   const std::string origin = absl::AsciiStrToLower(request.Header("origin"));
-  if (!origin.empty() && !options_.origins.empty() &&
-      std::ranges::count(options_.origins, origin) == 0) {
-    log_.Say("origin",
-             absl::StrCat("refused a WebSocket from the origin ",
-                          net::Shown(origin), ", which is not in web_origins"));
-    return respond({403, "this origin is not in web_origins\n"});
+  if (origin.empty() || options_.origins.empty() ||
+      std::ranges::count(options_.origins, origin) > 0)
+    return absl::OkStatus();
+  log_.Say("origin",
+           absl::StrCat("refused a request from the origin ",
+                        net::Shown(origin), ", which is not in web_origins"));
+  return absl::PermissionDeniedError("this origin is not in web_origins");
+}
+
+void WebPort::ServeApi(const net::HttpRequest& request,
+                       const net::HttpServer::Respond& respond) {
+  if (const absl::Status may = CheckAccess(request); !may.ok())
+    return respond(dovetail::http::Problem(may));
+  net::HttpResponse cors{.status = 204, .body = "", .keep_alive = true};
+  if (const std::string origin = request.Header("origin"); !origin.empty()) {
+    cors.headers = kCorsHeaders;
+    cors.AddHeader("Access-Control-Allow-Origin", origin);
   }
-  Upgrade(request);
+  if (request.method != "OPTIONS")
+    return api_.Handle(request, std::move(cors.headers));
+  cors.headers += kPreflightHeaders;
+  respond(std::move(cors));
 }
 
 void WebPort::Upgrade(const net::HttpRequest& request) {

@@ -1,5 +1,6 @@
 // The port of browsers and other end users (docs/web.md). It answers /ready,
-// and passes WebSockets to the RPC server, where they must log in.
+// passes WebSockets to the RPC server, where they must log in, and serves the
+// HTTP API to those with a token.
 #ifndef DOVETAIL_SRC_WEB_WEB_PORT_H_
 #define DOVETAIL_SRC_WEB_WEB_PORT_H_
 
@@ -14,6 +15,7 @@
 #include "net/io/http_server.h"
 #include "net/io/repeated_log.h"
 #include "net/rpc/rpc_server.h"
+#include "src/http/api.h"
 #include "src/web/issuer.h"
 
 namespace dovetail::web {
@@ -29,6 +31,7 @@ struct WebPortOptions {
   IssuerOptions issuer;
   std::function<absl::Status()> check_ready;
   absl::Duration certificate_poll_period = absl::Seconds(10);
+  size_t users_max = net::UserOptions().connections_max;
 };
 
 // On the thread of its loop. Destroying it stops accepting connections.
@@ -40,6 +43,7 @@ class WebPort {
                                                        net::RpcServer& server,
                                                        WebPortOptions options);
 
+  net::HttpServer& server() { return *http_; }
   // ws:// or wss://, with the actual port.
   net::Endpoint url() const;
   net::TokenKeysReport token_keys() const { return issuer_->Health(); }
@@ -49,6 +53,9 @@ class WebPort {
 
   void Handle(const net::HttpRequest& request,
               const net::HttpServer::Respond& respond);
+  absl::Status CheckAccess(const net::HttpRequest& request);
+  void ServeApi(const net::HttpRequest& request,
+                const net::HttpServer::Respond& respond);
   void Upgrade(const net::HttpRequest& request);
   absl::Status ReloadCertificate(net::FileWatch::Files files);
   void CheckCertificate(net::FileWatch::Files files);
@@ -63,6 +70,7 @@ class WebPort {
   absl::Status certificate_trouble_;
   bool has_reload_failed_ = false;
   bool has_expired_ = false;
+  dovetail::http::Api api_;
   std::unique_ptr<net::HttpServer> http_;
   const std::shared_ptr<char> alive_ = std::make_shared<char>();
 };

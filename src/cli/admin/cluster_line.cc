@@ -303,7 +303,8 @@ void ClusterLine::AddLocal() {
   start
       ->add_option("--base-port", local.base_port,
                    "client port of the first node; the others use consecutive\n"
-                   "ports. Peer ports are 500 higher, console ports 250")
+                   "ports. Peer ports are 500 higher, console ports 250,\n"
+                   "HTTP ports 350")
       ->capture_default_str();
   start
       ->add_option(

@@ -41,6 +41,7 @@ namespace fs = std::filesystem;
 // From the ports for clients to those between nodes.
 constexpr uint16_t kPeerPortOffset = 500;
 constexpr uint16_t kConsolePortOffset = 250;
+constexpr uint16_t kHttpPortOffset = 350;
 constexpr char kLocalName[] = "local";
 constexpr char kAdminName[] = "admin";
 constexpr std::chrono::milliseconds kLook{50};
@@ -71,8 +72,14 @@ std::string QuoteForShell(const std::string& word) {
                         "'", absl::StrReplaceAll(word, {{"'", "'\\''"}}), "'");
 }
 
+// Of one node: the ports that no option chooses.
+struct SidePorts {
+  std::string console;
+  std::string http;
+};
+
 // A port that is taken or out of range is replaced by any free one.
-absl::StatusOr<std::vector<std::string>> ConsoleAddresses(
+absl::StatusOr<std::vector<SidePorts>> FindSidePorts(
     const LocalCluster& cluster) {
   net::EventLoop loop;
   const auto listen = [&loop](uint32_t port) {
@@ -80,9 +87,7 @@ absl::StatusOr<std::vector<std::string>> ConsoleAddresses(
                                [](net::Socket) {});
   };
   std::vector<std::unique_ptr<net::Listener>> reserved;
-  std::vector<std::string> addresses;
-  for (uint32_t i = 0; i < cluster.nodes; ++i) {
-    const uint32_t port = cluster.base_port + kConsolePortOffset + i;
+  const auto find = [&](uint32_t port) -> absl::StatusOr<std::string> {
     const auto is_from = [&](uint32_t first) {
       return port >= first && port < first + cluster.nodes;
     };
@@ -91,10 +96,15 @@ absl::StatusOr<std::vector<std::string>> ConsoleAddresses(
     auto listener = listen(port > 65'535 || is_chosen ? 0 : port);
     if (!listener.ok()) listener = listen(0);
     if (!listener.ok()) return listener.status();
-    addresses.push_back(ToString((*listener)->endpoint()));
-    reserved.push_back(*std::move(listener));
+    return ToString(reserved.emplace_back(*std::move(listener))->endpoint());
+  };
+  std::vector<SidePorts> all(cluster.nodes);
+  for (uint32_t i = 0; i < cluster.nodes; ++i) {
+    const uint32_t port = cluster.base_port + i;
+    DOVETAIL_ASSIGN_OR_RETURN(all[i].console, find(port + kConsolePortOffset));
+    DOVETAIL_ASSIGN_OR_RETURN(all[i].http, find(port + kHttpPortOffset));
   }
-  return addresses;
+  return all;
 }
 
 // How the command line of a node begins.
@@ -351,12 +361,13 @@ absl::Status CheckLocal(const LocalCluster& cluster, const Pids& running) {
 // that failed.
 absl::Status LaunchNodes(const LocalCluster& cluster, const std::string& daemon,
                          const std::vector<uint32_t>& nodes,
-                         const std::vector<std::string>& consoles, Pids& pids) {
+                         const std::vector<SidePorts>& ports, Pids& pids) {
   for (const uint32_t i : nodes) {
     const std::string base = absl::StrCat(cluster.directory, "/", NameOf(i));
     std::vector<std::string> arguments = ArgumentsOf(cluster, i, daemon);
-    arguments.insert(arguments.end(), {"--metrics-listen", consoles[i],
-                                       "--console-data", "true"});
+    arguments.insert(arguments.end(),
+                     {"--http-listen", ports[i].http, "--metrics-listen",
+                      ports[i].console, "--console-data", "true"});
     DOVETAIL_ASSIGN_OR_RETURN(const pid_t pid, Spawn(arguments, base + ".log"));
     pids[NameOf(i)] = pid;
     std::ofstream(base + ".pid") << pid << "\n";
@@ -368,7 +379,7 @@ absl::Status LaunchNodes(const LocalCluster& cluster, const std::string& daemon,
 }
 
 absl::Status Launch(const LocalCluster& cluster,
-                    const std::vector<std::string>& consoles, Pids pids) {
+                    const std::vector<SidePorts>& ports, Pids pids) {
   DOVETAIL_ASSIGN_OR_RETURN(const std::string daemon, FindDaemon());
   std::error_code error;
   fs::create_directories(cluster.directory, error);
@@ -384,7 +395,7 @@ absl::Status Launch(const LocalCluster& cluster,
   }
   // If these reject the options, new nodes must not create a second cluster.
   if (const absl::Status restarted =
-          LaunchNodes(cluster, daemon, existing, consoles, pids);
+          LaunchNodes(cluster, daemon, existing, ports, pids);
       !restarted.ok()) {
     return {
         restarted.code(),
@@ -392,7 +403,7 @@ absl::Status Launch(const LocalCluster& cluster,
             restarted.message(),
             ". To create a cluster with other options, choose a new --dir")};
   }
-  DOVETAIL_RETURN_IF_ERROR(LaunchNodes(cluster, daemon, added, consoles, pids));
+  DOVETAIL_RETURN_IF_ERROR(LaunchNodes(cluster, daemon, added, ports, pids));
   for (uint32_t i = 0; i < cluster.nodes; ++i)
     DOVETAIL_RETURN_IF_ERROR(
         WaitUntilAnswers(cluster, i, pids.at(NameOf(i)), cluster.nodes));
@@ -424,10 +435,10 @@ Exit StartLocal(const LocalCluster& cluster, const Output& output) {
   const Pids running = Running(cluster.directory);
   const bool existed = HasData(cluster, 0);
   absl::Status started = CheckLocal(cluster, running);
-  const auto consoles = ConsoleAddresses(cluster);
-  started.Update(consoles.status());
+  const auto ports = FindSidePorts(cluster);
+  started.Update(ports.status());
   if (started.ok()) {
-    started = Launch(cluster, *consoles, running);
+    started = Launch(cluster, *ports, running);
     if (!started.ok() && running.empty() &&
         !Running(cluster.directory).empty()) {
       const Output quiet{output.error, output.error, false};
@@ -447,12 +458,14 @@ Exit StartLocal(const LocalCluster& cluster, const Output& output) {
   uint32_t first_started = 0;
   while (running.contains(NameOf(first_started))) ++first_started;
   const std::string console =
-      absl::StrCat("http://", consoles->at(first_started), "/");
+      absl::StrCat("http://", ports->at(first_started).console, "/");
+  const std::string http = "http://" + ports->at(first_started).http;
   if (output.json) {
     output.out << Json{{"directory", cluster.directory},
                        {"nodes", addresses},
                        {"identity", identity},
-                       {"console", console}}
+                       {"console", console},
+                       {"http", http}}
                       .dump()
                << "\n";
     return Exit::kOk;
@@ -466,7 +479,8 @@ Exit StartLocal(const LocalCluster& cluster, const Output& output) {
              << "  dovetail set add shop cart:1 milk\n"
              << "  dovetail cluster stop-local --dir "
              << QuoteForShell(cluster.directory) << "\nthe console is at "
-             << console << "\n";
+             << console << "\nthe HTTP API is at " << http << ", as in\n  curl "
+             << http << "/v1/buckets/shop/keys\n";
   if (cluster.web_port > 0) {
     output.out << "end users connect to ws://127.0.0.1:" << cluster.web_port
                << ", with a token from\n  dovetail ca token NAME --dir "
