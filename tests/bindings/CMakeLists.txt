@@ -88,3 +88,19 @@ process_test("js: an identity trusts what it does in the native client" js_test.
              FULL Package.test_intermediate_authorities)
 process_test("js: bytes can come from another realm" js_test.py FULL
              Package.test_other_realms)
+process_test("js: a client watches a bucket" js_test.py FULL
+             Package.test_watches)
+process_test("http: documents, registers, batches and queries" http_test.py
+             Objects)
+process_test("http: generated histories give the values that Python gets"
+             http_test.py FULL Histories)
+process_test("http: failing nodes" http_test.py FULL Failures)
+process_test("js: a generated client uses every HTTP route" http_test.py FULL
+             Generated)
+process_test("http: every route checks tokens, identities and origins"
+             http_access_test.py FULL Tokens Identities Pages)
+process_test("http: limits and slow clients" http_access_test.py FULL Limits)
+process_test("http: changes as a stream, and dovetail watch" changes_test.py
+             Stream)
+process_test("http: a mirror survives kills, restarts and a join"
+             changes_test.py FULL Missed Recipes)
