@@ -24,7 +24,7 @@ if(DOVETAIL_FUZZ)
   # Coverage guides by what is fuzzed, not by what checks it.
   foreach(library IN ITEMS crdt replica_common replica client_codec peer_codec
                            transport net server backup cli forms replica_edge
-                           redis_commands redis web)
+                           redis_commands redis web http http_api)
     target_compile_options(dovetail_${library} PRIVATE -fsanitize=fuzzer-no-link)
   endforeach()
 endif()
@@ -46,6 +46,7 @@ dovetail_fuzz(cluster_config dovetail_replica)
 dovetail_fuzz(client_call dovetail_net dovetail_test_cluster)
 dovetail_fuzz(follow_call dovetail_net dovetail_replica_edge dovetail_test_cluster)
 dovetail_fuzz(web_login dovetail_web ${CJOSE_LIBRARY})
+dovetail_fuzz(http_request dovetail_http_api)
 dovetail_fuzz(parse_file dovetail_server dovetail_cli dovetail_backup)
 dovetail_fuzz(import_records dovetail_cli)
 dovetail_fuzz(redis_client dovetail_redis dovetail_test_cluster)
