@@ -253,9 +253,9 @@ void AddOptions(CLI::App& app, Words& words, RunOptions& options) {
       ->capture_default_str();
   app.add_option(
          "--store", words.store,
-         "system under test: dovetail; door (its Redis listener); or, for\n"
-         "comparison, redis (a primary; each write waits for one replica)\n"
-         "or etcd")
+         "system under test: dovetail; door (its Redis listener); http (its\n"
+         "HTTP listener); or, for comparison, redis (a primary; each write\n"
+         "waits for one replica) or etcd")
       ->capture_default_str();
   AddLoadOptions(app, words, options);
   app.add_flag("--route", options.route,

@@ -42,6 +42,12 @@ std::string Bulk(absl::string_view bytes) {
 // A read, if there is no value.
 std::string RequestTo(OtherStore store, const std::string& key,
                       std::optional<absl::string_view> value) {
+  if (store == OtherStore::kHttp) {
+    return absl::StrCat(value ? "PUT" : "GET", " /v1/buckets/bench/register/",
+                        key, " HTTP/1.1\r\nHost: dovetail\r\nContent-Length: ",
+                        value.value_or("").size(), "\r\n\r\n",
+                        value.value_or(""));
+  }
   if (store != OtherStore::kEtcd) {
     return value ? absl::StrCat("*3\r\n", Bulk("SET"), Bulk(key), Bulk(*value))
                  : absl::StrCat("*2\r\n", Bulk("GET"), Bulk(key));
@@ -68,10 +74,11 @@ std::optional<bool> VerdictOfRedis(absl::string_view answer) {
   return answer[0] != '-' && answer != ":0\r\n";
 }
 
-std::optional<bool> VerdictOfEtcd(absl::string_view answer) {
+std::optional<bool> VerdictOfHttp(absl::string_view answer) {
   constexpr absl::string_view kLength = "\r\nContent-Length: ";
   const size_t head = answer.find("\r\n\r\n");
   if (head == absl::string_view::npos) return std::nullopt;
+  if (absl::StartsWith(answer, "HTTP/1.1 204")) return true;
   bool whole = false;
   if (const size_t at = answer.find(kLength); at < head) {
     const absl::string_view rest = answer.substr(at + kLength.size());
@@ -188,9 +195,10 @@ class OtherPhase {
   }
 
   void OnBytes(Line& line) {
-    const std::optional<bool> well = store_ != OtherStore::kEtcd
-                                         ? VerdictOfRedis(line.answer)
-                                         : VerdictOfEtcd(line.answer);
+    const bool is_http =
+        store_ == OtherStore::kEtcd || store_ == OtherStore::kHttp;
+    const std::optional<bool> well =
+        is_http ? VerdictOfHttp(line.answer) : VerdictOfRedis(line.answer);
     if (!well) return Listen(line);
     if (!*well) {
       const std::string first = line.answer.substr(0, line.answer.find('\r'));
@@ -228,9 +236,9 @@ class OtherPhase {
 absl::StatusOr<OtherStore> OtherStoreFor(absl::string_view name,
                                          const Workload& workload,
                                          const RunOptions& options) {
-  if (name != "door" && name != "redis" && name != "etcd") {
+  if (name != "door" && name != "http" && name != "redis" && name != "etcd") {
     return absl::InvalidArgumentError(absl::StrCat(
-        "--store must be dovetail, door, redis or etcd, not ", name));
+        "--store must be dovetail, door, http, redis or etcd, not ", name));
   }
   for (const Share& share : workload.shares) {
     if (share.kind > Kind::kInsert) {
@@ -243,6 +251,7 @@ absl::StatusOr<OtherStore> OtherStoreFor(absl::string_view name,
         absl::StrCat("--store ", name, " does not support --rate"));
   }
   if (name == "door") return OtherStore::kDoor;
+  if (name == "http") return OtherStore::kHttp;
   return name == "redis" ? OtherStore::kRedis : OtherStore::kEtcd;
 }
 

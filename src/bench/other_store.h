@@ -4,6 +4,7 @@
 //   redis   GET; SET and, once that is answered, WAIT 1: two copies, like W = 2
 //   etcd    range and put of its JSON gateway, which is slower than its gRPC
 //   door    GET and SET at the redis_listen of our nodes, whose SET waits for W
+//   http    GET and PUT of a register at their http_listen
 #ifndef DOVETAIL_SRC_BENCH_OTHER_STORE_H_
 #define DOVETAIL_SRC_BENCH_OTHER_STORE_H_
 
@@ -16,7 +17,7 @@
 
 namespace dovetail::bench {
 
-enum class OtherStore : uint8_t { kRedis, kEtcd, kDoor };
+enum class OtherStore : uint8_t { kRedis, kEtcd, kDoor, kHttp };
 
 // Errors: InvalidArgument (no such store; it cannot run that).
 absl::StatusOr<OtherStore> OtherStoreFor(absl::string_view name,

@@ -58,6 +58,8 @@ if(NOT DOVETAIL_HOOKS)
                --records 2000 --turns 2 --seconds 0.2)
   process_test("the benchmark of a steady load runs" steady.py FULL
                --seconds 0.5)
+  process_test("the benchmark of HTTP runs" http_port.py FULL
+               --records 200 --turns 1 --no-etcd)
   process_test("a request costs no more instructions than recorded"
                count.py FULL)
   add_dependencies(process_programs dovetail-count dovetail-tables)

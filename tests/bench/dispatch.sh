@@ -43,6 +43,12 @@ run_benchmark() {
     python3 -B "tests/bindings/${1#--}_bench.py" --bin build/release/bin "${@:2}"
     return
   fi
+  if [[ ${1:-} == --http ]]; then
+    command -v etcd >/dev/null || need etcd-server
+    configure_and_build release dovetaild dovetail dovetail-bench
+    python3 -B tests/bench/http_port.py --bin build/release/bin "${@:2}" </dev/null
+    return
+  fi
   if [[ ${1:-} == --browser ]]; then
     need chromium
     package_js

@@ -37,6 +37,7 @@ SECTIONS = {
         "bench/disk.py --kvrocks --scale 0.25 load"],
     "redis-clients": ["bench/disk.py --kvrocks --redis --seconds 2 memory",
                       "bench/disk.py --seconds 1 threads"],
+    "http": ["bench/http_port.py"],
     "python": ["bindings/bench.py --calls 300000"],
     "json-documents": ["bench/count.py"],
     "queries-and-conditions": [
