@@ -9,6 +9,7 @@
 #include "net/io/promised.h"
 #include "net/io/steady_now.h"
 #include "net/wire/client_codec.h"
+#include "net/wire/guarded.h"
 #include "net/wire/wire_data.h"
 
 namespace dovetail::net {

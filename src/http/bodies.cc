@@ -24,8 +24,8 @@ absl::StatusOr<forms::Json> ParseObject(absl::string_view body) {
 
 template <class T>
 absl::Status Assign(T& out, absl::StatusOr<T> value) {
-  if (value.ok()) out = *std::move(value);
-  return value.status();
+  DOVETAIL_ASSIGN_OR_RETURN(out, std::move(value));
+  return absl::OkStatus();
 }
 
 absl::Status UnknownMember(const std::string& name) {

@@ -207,11 +207,12 @@ class ClientDatabase final : public Database {
     DOVETAIL_ASSIGN_OR_RETURN(NewFeed it, MakeFeed());
     const auto reply = [this, id, pages = uint64_t{0}](
                            absl::StatusOr<ChangeReader::Page> page) mutable {
-      output_.Reply(id,
-                    Encode(page.ok() ? OutcomeOfPage(*std::move(page), pages++)
-                                     : c_interface::Outcome{page.status()}));
+      if (page.ok())
+        return output_.Reply(id,
+                             Encode(OutcomeOfPage(*std::move(page), pages++)));
+      output_.Reply(id, Encode(c_interface::Outcome{page.status()}));
       // JavaScript does not cancel what has failed.
-      if (!page.ok()) caller_.Post([this, id] { Cancel(id); });
+      caller_.Post([this, id] { Cancel(id); });
     };
     it.feed->reader.emplace(std::move(it.caller), it.ask, keys,
                             caller_.partitions(), ChangeReader::Values::kWhole,
