@@ -112,19 +112,28 @@ class Users(UserCase):
             "not for user/kim": lambda: self.token_file("bob", file=token),
             "not a signed JWT": lambda: token.write_text("-----BEGIN KEY"),
             "token file": token.unlink}
+
+        def outcome():
+            """A sync can still meet a login with the previous token."""
+            try:
+                edge.sync()
+            except dovetail.Unauthenticated as error:
+                return str(error)
+            return "synced"
+
         for reason, spoil in spoilers.items():
             spoil()
             count.add(1)
             harness.wait_until(lambda: not edge.status().connected_to,
                                "no link")
-            with self.assertRaisesRegex(dovetail.Unauthenticated, reason):
-                edge.sync()
+            self.assertNotEqual(outcome(), "synced")
+            harness.wait_until(lambda: reason in outcome(), reason)
             status = edge.status()
             self.assertEqual((status.needs_login, status.refused), (True, 0))
             self.assertEqual(
                 edge.bucket("notes").register("{u:kim}old").read(), "v")
         self.token_file("kim", file=token)
-        edge.sync()
+        harness.wait_until(lambda: outcome() == "synced", "a login")
         self.assertFalse(edge.status().needs_login)
         self.assertEqual(self.db.bucket("notes").counter("{u:kim}n").read(), 4)
 
