@@ -5,6 +5,7 @@
 #include <future>
 #include <memory>
 #include <string>
+#include <thread>
 #include <utility>
 #include <vector>
 
@@ -54,10 +55,31 @@ absl::StatusOr<std::vector<Result>> ReadAll(
   return values;
 }
 
+bool IsTransient(const absl::Status& error) {
+  return absl::IsUnavailable(error) || absl::IsDeadlineExceeded(error) ||
+         RetryAfterOf(error);
+}
+
+// The watch itself outlasts an outage, so its reads do too.
+absl::StatusOr<std::vector<Result>> ReadPatiently(
+    CausalSession& session, const std::vector<ObjectId>& objects,
+    std::ostream& warnings) {
+  for (bool has_warned = false;; has_warned = true) {
+    auto values = ReadAll(session, objects);
+    if (!IsTransient(values.status())) return values;
+    if (!has_warned) {
+      warnings << "dovetail: warning: values are delayed: "
+               << values.status().message() << std::endl;
+    }
+    std::this_thread::sleep_for(std::chrono::seconds(1));
+  }
+}
+
 // A few at a time, because each may have 2 MiB.
 absl::Status PrintWithValues(Client& client, const Changes& changes,
-                             std::ostream& out) {
+                             const Output& output) {
   constexpr size_t kReadsAtOnce = 32;
+  std::ostream& out = output.out;
   CausalSession session = client.NewSession();
   DOVETAIL_RETURN_IF_ERROR(session.Restore(changes.session));
   std::vector<Result> values;
@@ -67,7 +89,8 @@ absl::Status PrintWithValues(Client& client, const Changes& changes,
     const absl::Span<const ObjectId> next = left.subspan(0, kReadsAtOnce);
     left.remove_prefix(next.size());
     some.objects.assign(next.begin(), next.end());
-    DOVETAIL_ASSIGN_OR_RETURN(values, ReadAll(session, some.objects));
+    DOVETAIL_ASSIGN_OR_RETURN(
+        values, ReadPatiently(session, some.objects, output.error));
     out << forms::EventLines(some, &values);
     some = {};
   }
@@ -79,10 +102,11 @@ absl::Status PrintWithValues(Client& client, const Changes& changes,
 
 // The cursor is saved last, so a crash repeats events and loses none.
 absl::Status PrintChanges(Client& client, const WatchWords& words,
-                          const Changes& changes, std::ostream& out) {
+                          const Changes& changes, const Output& output) {
+  std::ostream& out = output.out;
   DOVETAIL_RETURN_IF_ERROR(changes.status);
   if (words.values) {
-    DOVETAIL_RETURN_IF_ERROR(PrintWithValues(client, changes, out));
+    DOVETAIL_RETURN_IF_ERROR(PrintWithValues(client, changes, output));
   } else {
     out << forms::EventLines(changes, nullptr);
   }
@@ -101,7 +125,7 @@ absl::Status WatchUntilEnd(Client& client, const WatchWords& words,
   bool has_ended = false;
   const auto print = [&](const Changes& changes) {
     if (has_ended) return;
-    absl::Status printed = PrintChanges(client, words, changes, output.out);
+    absl::Status printed = PrintChanges(client, words, changes, output);
     has_ended = !printed.ok() || (words.no_follow && changes.caught_up);
     if (has_ended) end.set_value(std::move(printed));
   };
