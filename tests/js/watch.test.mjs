@@ -1,10 +1,13 @@
 // A client's watch.
 import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
+import { readFileSync, writeFileSync } from "node:fs";
+import { env } from "node:process";
 import { test } from "node:test";
 
 import { InvalidArgument } from "dovetail";
 
-import { all, newClient, unique } from "./setup.mjs";
+import { all, newClient, nodes, unique } from "./setup.mjs";
 
 const { deepEqual, equal, rejects } = assert;
 
@@ -33,7 +36,23 @@ test("existing objects come first, and a cursor continues", async (t) => {
   const other = await newClient(t);
   const later = await catchUp(other.watch(name, { prefix: "a", cursor }));
   deepEqual(later.values, { a1: undefined, aCount: 3n });
-  await rejects(db.watch(name, { cursor }).next(), InvalidArgument);
+  for (const wrong of [cursor, "not a cursor!"])
+    await rejects(db.watch(name, { cursor: wrong }).next(), InvalidArgument);
+});
+
+test("a cursor is that of the command line", async (t) => {
+  const [db, name] = [await newClient(t), unique()];
+  await db.bucket(name, { w: "all" }).register("old").write("v");
+  writeFileSync(name, (await catchUp(db.watch(name))).cursor);
+  const flags = ["--node", nodes[0], "--no-follow", "--cursor-file", name];
+  const said = execFileSync(`${env.DOVETAIL_BIN}/dovetail`, [
+    "watch",
+    name,
+    ...flags,
+  ]);
+  assert.doesNotMatch(said.toString(), /"change"|"missed"/);
+  const cursor = readFileSync(name, "utf8").trim();
+  deepEqual((await catchUp(db.watch(name, { cursor }))).values, {});
 });
 
 test("a waiting watch gets the next change", async (t) => {

@@ -1,6 +1,6 @@
 // A client's watch, as an iterator. The module reads a page only when the
 // consumer has asked for it.
-import { Unavailable } from "./errors.js";
+import { InvalidArgument, Unavailable } from "./errors.js";
 import type { TypeName } from "./options.js";
 import { checked, request, type Reply } from "./protocol.js";
 import { decode, typeName, unreadableIn, type Unreadable } from "./results.js";
@@ -11,7 +11,7 @@ export interface WatchOptions {
   /** Only keys with this prefix. */
   readonly prefix?: Data;
   /** Continues after it. Without one, all existing objects come first. */
-  readonly cursor?: Uint8Array | undefined;
+  readonly cursor?: string | undefined;
   /** Ends the watch, also while it waits. */
   readonly signal?: AbortSignal;
 }
@@ -36,9 +36,26 @@ export interface Changes {
   /** These have changed too, but cannot be read. */
   readonly unreadable: readonly Unreadable[];
   /** To save once this page is handled. Not every page has one. */
-  readonly cursor: Uint8Array | undefined;
+  readonly cursor: string | undefined;
   /** All from before the watch began, or the last `missed`, has come. */
   readonly caughtUp: boolean;
+}
+
+// Base64url, as in the HTTP API and the command line.
+function textOf(cursor: Uint8Array): string {
+  return btoa(Array.from(cursor, (it) => String.fromCharCode(it)).join(""))
+    .replaceAll("+", "-")
+    .replaceAll("/", "_")
+    .replaceAll("=", "");
+}
+
+function bytesOf(cursor: string): Uint8Array {
+  try {
+    const bytes = atob(cursor.replaceAll("-", "+").replaceAll("_", "/"));
+    return Uint8Array.from(bytes, (it) => it.charCodeAt(0));
+  } catch {
+    throw new InvalidArgument("the cursor is not that of a watch");
+  }
 }
 
 function changesOf(reply: Reply): Changes {
@@ -51,7 +68,7 @@ function changesOf(reply: Reply): Changes {
       value: view.present ? decode(view, false) : undefined,
     })),
     unreadable: unreadableIn(reply),
-    cursor: reply.token.length > 0 ? reply.token : undefined,
+    cursor: reply.token.length > 0 ? textOf(reply.token) : undefined,
     caughtUp: !reply.more,
   };
 }
@@ -62,7 +79,7 @@ let lastNumber = 0;
 export async function* watch(
   runtime: Runtime,
   bucket: Data,
-  { prefix = "", cursor = new Uint8Array(), signal }: WatchOptions,
+  { prefix = "", cursor = "", signal }: WatchOptions,
   closed: AbortSignal,
 ): AsyncGenerator<Changes> {
   const number = ++lastNumber;
@@ -73,7 +90,11 @@ export async function* watch(
   };
   const hasEnded = (): boolean => closed.aborted || signal?.aborted === true;
   const stop = runtime.stream(
-    request("watch").number(number).data(bucket).data(prefix).data(cursor),
+    request("watch")
+      .number(number)
+      .data(bucket)
+      .data(prefix)
+      .data(bytesOf(cursor)),
     (reply) => {
       replies.push(reply);
       wake();
