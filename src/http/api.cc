@@ -8,6 +8,7 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
 #include "crdt/check.h"
 #include "net/rpc/local_client.h"
 #include "src/http/call.h"
@@ -131,8 +132,10 @@ absl::Status Api::Connection::Run(std::string body) {
       [this](net::HttpResponse response) {
         if (login_ != nullptr) Respond(std::move(response));
       }});
-  for (const std::string& saved : call.sessions)
-    DOVETAIL_RETURN_IF_ERROR(context->session.Restore(saved));
+  for (const std::string& saved : call.sessions) {
+    if (const absl::Status bad = context->session.Restore(saved); !bad.ok())
+      return {bad.code(), absl::StrCat("Dovetail-Session: ", bad.message())};
+  }
   const auto check = [this, &client] {
     DOVETAIL_RETURN_IF_ERROR(CheckChannel());
     return client.CheckLogin();

@@ -58,6 +58,12 @@ absl::StatusOr<uint32_t> ParsePageSize(absl::string_view word) {
   return CheckPageSize(forms::ParseAmount(word).value_or(0));
 }
 
+bool IsEmptyArray(absl::string_view json) {
+  json = absl::StripAsciiWhitespace(json);
+  return absl::ConsumePrefix(&json, "[") &&
+         absl::StripLeadingAsciiWhitespace(json) == "]";
+}
+
 class CallParser {
  public:
   CallParser(Request request, Parameters parameters)
@@ -178,6 +184,8 @@ absl::StatusOr<Operation> CallParser::ParseMutation(const ObjectId& object) {
             "application/json; JSON Patch (RFC 6902) has other steps"),
         absl::StrCat("Accept-Patch: ", kMergePatch, ", ", kJson, "\r\n"));
   }
+  // Without steps, nothing would notice that the document is absent.
+  if (type == kJson && IsEmptyArray(value)) value = "{}";
   if (type == kMergePatch ||
       !absl::StartsWith(absl::StripLeadingAsciiWhitespace(value), "[")) {
     DOVETAIL_ASSIGN_OR_RETURN(value, JsonPatch().Update(value).text());

@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
+#include "replica/retry_after.h"
 #include "src/forms/events.h"
 #include "src/http/problem.h"
 
@@ -65,6 +66,9 @@ void ChangeStream::Tick() {
   if (const absl::Status may = client_.check(); !may.ok()) return End(may);
   const absl::Status trouble = reader_->trouble();
   troubled_ticks_ = trouble.ok() || is_sending_ ? 0 : troubled_ticks_ + 1;
+  if (absl::IsResourceExhausted(trouble) && troubled_ticks_ > 0 &&
+      (!has_begun_ || troubled_ticks_ == kTroubledTicksMax))
+    return End(replica::WithRetryAfter(trouble, kStreamTick));
   if (troubled_ticks_ == kTroubledTicksMax) return End(trouble);
   if (++quiet_ticks_ > kTicksPerHeartbeat && trouble.ok() && !is_sending_)
     Send("{\"event\":\"heartbeat\"}\n", [] {});

@@ -129,6 +129,26 @@ class Missed(FeedCase):
             after = events[len(kinds) - kinds[::-1].index("missed"):]
             self.assertEqual(changes_in(until_caught_up(after)), values)
 
+    def test_the_command_outlasts_the_loss_of_a_majority(self):
+        name, _, values = self.fill(20)
+        others = self.cluster.nodes[1:]
+        for node in others:
+            self.cluster.kill(node)
+        process = self.enterContext(subprocess.Popen(
+            [BIN / "dovetail", "--node", self.nodes[0], "watch", name,
+             "--values", "--timeout", "1s"],
+            stdout=subprocess.PIPE, stderr=subprocess.PIPE))
+        self.addCleanup(process.kill)
+        warning = process.stderr.readline()
+        for node in others:
+            self.cluster.launch(node)
+        for node in others:
+            self.cluster.wait_ready(node)
+        self.cluster.wait_until_met()
+        self.assertIn(b"delayed", warning)
+        self.assertEqual(
+            changes_in(until_caught_up(map(json.loads, process.stdout))), values)
+
     def test_a_quiet_stream_has_heartbeats(self):
         self.assertIn({"event": "heartbeat"}, self.api.events(unique()))
 
@@ -217,6 +237,13 @@ class Recipes(FeedCase):
         self.assertEqual(set(keys[200:]) & set(self.mirrored()),
                          set(keys[250:]))
 
+    def test_the_mirror_stops_at_a_permanent_error(self):
+        done = subprocess.run(
+            [sys.executable, "-c", blocks("docs/http.md", "python")[0],
+             self.folder / "refused.db", "b", f"http://{self.ports[0]}"],
+            capture_output=True, text=True, check=False, timeout=120)
+        self.assertIn("Authorization", done.stderr)
+
     def test_each_order_is_handled_once(self):
         shop = self.db.bucket("shop", w="all")
 
@@ -225,6 +252,7 @@ class Recipes(FeedCase):
                 [sys.executable, "-c", blocks("docs/http.md", "python")[1],
                  f"http://{self.addresses[node]}"], check=False).returncode
 
+        shop.json("order:1").write({"total": 12})  # of the first example
         for orders in range(30), range(30, 40):
             for n in orders:
                 shop.json(f"order:{{c{n % 4}}}:{n}").write({"total": n})

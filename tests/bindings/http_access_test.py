@@ -69,7 +69,8 @@ class AccessCase(HttpCase):
 class Tokens(AccessCase):
     @classmethod
     def web_settings(cls):
-        return {"web_origins": "https://app.example"}
+        return {"web_origins": "https://app.example",
+                "user_connections_max": "100"}
 
     def test_every_route_needs_the_right_token(self):
         token = self.token("ann")
@@ -122,6 +123,22 @@ class Tokens(AccessCase):
             events = list(stream)
             self.assertNotIn("change", [it["event"] for it in events])
             self.assertEqual(events[-1]["problem"]["status"], status)
+
+    def test_too_many_streams_are_told_to_wait(self):
+        self.grant("", "catalog")
+        token = self.token("hal")
+
+        def is_refused():
+            api = self.connect(token=token)
+            response, _ = api.begin("POST", path_of("catalog", "changes"), {})
+            self.addCleanup(response.close)
+            if response.status == 200:
+                return False
+            self.assertIn(b"kUserFollowBytesMax", response.read())
+            self.assertEqual(response.status, 429)
+            return True
+
+        harness.wait_until(is_refused, "the limit")
 
     def test_cors(self):
         it = path_of("notes", "json", "{u:gus}k")

@@ -35,7 +35,10 @@ class Objects(HttpCase):
         bucket = unique()
         it, api = path_of(bucket, "json", "k"), self.api
         self.expect(404, api("GET", it), "NOT_FOUND")
-        self.expect(404, api("PATCH", it, {"a": 1}), "NOT_FOUND")
+        for patch in {"a": 1}, {}, []:
+            self.expect(404, api("PATCH", it, patch), "NOT_FOUND")
+        self.expect(400, api("GET", it, None, {"Dovetail-Session": "junk"}),
+                    "Dovetail-Session")
         exact = b'{"big":12345678901234567890.5,"l":[1],"n":1,"x":true}'
         self.expect(204, api("PUT", it, b"\xef\xbb\xbf" + exact))
         self.assertEqual(api("GET", it).body, exact)
