@@ -30,7 +30,9 @@ absl::Status CheckRoomAtMajority(const ShardCore& core, PartitionId partition,
   const absl::Span<const NodeId> owners = core.placement.Owners(partition);
   std::vector<std::string> full;
   for (const NodeId owner : owners) {
-    if (core.disk.AdmittedAt(owner) > use)
+    // Only of this node is it known whether even removals are refused.
+    if (owner == core.identity.self ? !core.RoomOnDisk(use).ok()
+                                    : core.disk.AdmittedAt(owner) > use)
       full.push_back(core.placement.NameOf(owner));
   }
   if (2 * full.size() < owners.size()) return absl::OkStatus();

@@ -111,6 +111,18 @@ def settings(site):
             site.soon("b", show, shown)
 
 
+def conditional_removal(site):
+    with small_disks(site, "a"):
+        site.found("a")
+        site.run("a", "register write b k v")
+        make_full(site, "a")
+        disk_full_test.fill(types.SimpleNamespace(data="a"), 0)
+        on = {"type": "register", "bucket": "b", "key": "k"}
+        site.run("a", "exec --timeout 5s", "disk is full", 1, bulk.text_of([
+            {"batch": [{**on, "type": "mv", "verb": "require-absent"},
+                       {**on, "verb": "delete"}]}]))
+
+
 def every_removal(site):
     with small_disks(site, "abc"):
         site.found(*"abc")
@@ -198,4 +210,5 @@ def relieved_by_join(site):
 if __name__ == "__main__":
     disk_full_test.enter_namespace()
     sys.exit(by_hand.main(__doc__, every_removal, start_and_expire, one_full,
-                          three_full, relieved_by_join, settings, mb=128))
+                          three_full, relieved_by_join, settings,
+                          conditional_removal, mb=128))
