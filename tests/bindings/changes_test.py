@@ -146,8 +146,8 @@ class Missed(FeedCase):
             self.cluster.wait_ready(node)
         self.cluster.wait_until_met()
         self.assertIn(b"delayed", warning)
-        self.assertEqual(
-            changes_in(until_caught_up(map(json.loads, process.stdout))), values)
+        events = map(json.loads, process.stdout)
+        self.assertEqual(changes_in(until_caught_up(events)), values)
 
     def test_a_quiet_stream_has_heartbeats(self):
         self.assertIn({"event": "heartbeat"}, self.api.events(unique()))
