@@ -156,6 +156,8 @@ struct ShardOptions {
   // this node gives to others; 0: as much as comes. 32 MiB: a quarter of a
   // gigabit, so that requests keep the rest.
   uint64_t transfer_bytes_per_second = 32 << 20;
+  // They may exceed that while requests do not notice it.
+  bool transfer_uses_spare_capacity = false;
   // They go more slowly while the 99th percentile of what this node is asked is
   // above the floor and above the factor times what is usual
   // (transfer_pace.h), down to the minimum. 10 ms: what a busy moment does,

@@ -95,8 +95,7 @@ constexpr ShardNumber kShardNumbers[] = {
      &ShardStats::range_bytes_sent},
     {"dovetail_transfer_pace_bytes",
      "Current inbound rate limit of hash-tree repair in bytes per second (0: "
-     "no limit). Below transfer_mb_per_second while ramping up or yielding to "
-     "requests.",
+     "no limit). It is lower while ramping up or yielding to requests.",
      &ShardStats::transfer_pace},
     {"dovetail_transfer_yields_total",
      "Times transfers were throttled because request latency rose.",

@@ -14,6 +14,10 @@ constexpr double kFaster = 1.5;
 constexpr double kSlower = 0.5;
 // Of what is usual, a new look counts for so much.
 constexpr int kUsualShare = 8;
+// Requests do not notice a transfer while their 99th percentile is below the
+// floor, or below the factor times the usual one.
+constexpr absl::Duration kUnnoticedFloor = absl::Milliseconds(1);
+constexpr double kUnnoticedFactor = 1.25;
 // Nothing could have moved for so long, and did not: a rest. Long enough for a
 // partition that begins when another is done, which waits for a round of
 // maintenance.
@@ -40,11 +44,24 @@ bool TransferPace::TooSlow(const RequestTimes& times) const {
   return !usual_ || times.p99 > *usual_ * options_.transfer_yield_factor;
 }
 
+bool TransferPace::HasSpareCapacity(const RequestTimes& times) const {
+  return options_.transfer_uses_spare_capacity &&
+         (times.requests == 0 || times.p99 <= kUnnoticedFloor ||
+          (usual_ && times.p99 <= *usual_ * kUnnoticedFactor));
+}
+
+double TransferPace::Ceiling() const {
+  return most_ > 0 && !has_spare_ ? most_ : std::max(most_, kUnlimited);
+}
+
 void TransferPace::OnRequestTimes(const RequestTimes& times) {
   if (options_.transfer_yield_floor == absl::InfiniteDuration()) return;
-  const double most = most_ > 0 ? most_ : kUnlimited;
-  if (!std::exchange(measured_, true)) rate_ = most;
+  if (!std::exchange(measured_, true)) rate_ = Ceiling();
   const bool moved = std::exchange(moved_, false);
+  // A look without a transfer says nothing about what one would cost.
+  if (moved) has_spare_ = HasSpareCapacity(times);
+  const double most = Ceiling();
+  rate_ = std::min(rate_, most);
   const bool slow = TooSlow(times);
   if (times.requests > 0 && (!moved || rate_ == least_)) {
     usual_ = usual_ ? *usual_ + (times.p99 - *usual_) / kUsualShare : times.p99;
@@ -63,7 +80,7 @@ void TransferPace::Moved(size_t rows, size_t bytes, absl::Duration now) {
   if (moving_ != nullptr && most_ > 0) {
     most_ = static_cast<double>(options_.transfer_bytes_per_second) /
             moving_->Among(shard_, now);
-    rate_ = measured_ ? std::min(rate_, most_) : most_;
+    rate_ = measured_ ? std::min(rate_, Ceiling()) : most_;
   }
   const absl::Duration waits = free_at() - now;
   debt_ =

@@ -20,6 +20,9 @@
 // minimum, so that a node whose requests are slow for other reasons (the other
 // owners are far away) does not crawl for ever.
 //
+// With transfer_uses_spare_capacity it goes on beyond the limit, while requests
+// take hardly longer than usual. Otherwise it is back at the limit at once.
+//
 // No clock here: who drives the shard measures, and says when to look. Who
 // never measures gets the limit in bytes a second alone.
 #ifndef DOVETAIL_REPLICA_MEASURE_TRANSFER_PACE_H_
@@ -79,6 +82,8 @@ class TransferPace {
 
  private:
   bool TooSlow(const RequestTimes& times) const;
+  bool HasSpareCapacity(const RequestTimes& times) const;
+  double Ceiling() const;
 
   const ShardOptions& options_;
   uint32_t shard_ = 0;
@@ -92,8 +97,9 @@ class TransferPace {
   // What was to be paid for when something moved last, in bytes, and when.
   double debt_ = 0;
   absl::Duration moved_at_ = -absl::InfiniteDuration();
-  bool moved_ = false;  // since the last look
-  bool felt_ = false;   // requests were slow when something moved last
+  bool moved_ = false;      // since the last look
+  bool felt_ = false;       // requests were slow when something moved last
+  bool has_spare_ = false;  // at the last look
   std::optional<absl::Duration> usual_;
   uint64_t yields_ = 0;
 };

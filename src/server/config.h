@@ -104,8 +104,8 @@ struct Config {
   absl::Duration fsync_period;
   absl::Duration request_timeout;
   uint32_t transfers_at_once = 0;
-  uint32_t transfer_mb_per_second = 0;  // 0: no limit
-  uint32_t transfer_yield_ms = 0;       // 0: they never yield
+  std::optional<uint32_t> transfer_mb_per_second;  // 0: no limit
+  uint32_t transfer_yield_ms = 0;                  // 0: they never yield
   std::string log_level;
   bool log_json = false;
   // Where backups go; empty: "backups" in data_dir.

@@ -161,10 +161,6 @@ void SetShards(Config& config, uint32_t shards) {
   config.shards_given = true;
 }
 
-void SetIoThreads(Config& config, uint32_t threads) {
-  config.io_threads = threads;
-}
-
 uint64_t BytesOfMb(uint64_t mb) { return mb << 20; }
 
 // --- Kinds of rows ----------------------------------------------------------
@@ -182,6 +178,10 @@ Setting Parsed(const char* key, T Config::*field,
 
 // A number goes to a field, to a duration in milliseconds, or to a function.
 void Store(Config& config, uint32_t Config::*field, uint32_t number) {
+  config.*field = number;
+}
+void Store(Config& config, std::optional<uint32_t> Config::*field,
+           uint32_t number) {
   config.*field = number;
 }
 void Store(Config& config, absl::Duration Config::*field, uint32_t number) {
@@ -409,7 +409,7 @@ std::vector<Setting> ResourceRows() {
              "number of shard threads (default: half of the cores, from 2\n"
              "to 8)",
              [](const Config& c, Node& n) { n.host.shards = c.shards; }),
-      Number("io_threads", SetIoThreads, "", {0, 64},
+      Number("io_threads", &Config::io_threads, "", {0, 64},
              "threads for sockets, TLS and RESP parsing (default: none below\n"
              "8 cores, else a quarter of them, up to 8)"),
       Number("block_cache_mb", &Config::block_cache_mb, "", {8, 1 << 20},
@@ -500,13 +500,15 @@ std::vector<Setting> MaintenanceRows() {
              [](const Config& c, Node& n) {
                n.shard.transfers_at_once = c.transfers_at_once;
              }),
-      Number("transfer_mb_per_second", &Config::transfer_mb_per_second, "32",
+      Number("transfer_mb_per_second", &Config::transfer_mb_per_second, "",
              {0, 1 << 20},
              "transfer limit of this node in each direction, in MiB/s; 0:\n"
-             "no limit",
+             "no limit (default: 32, and more while requests do not slow)",
              [](const Config& c, Node& n) {
-               n.shard.transfer_bytes_per_second =
-                   BytesOfMb(c.transfer_mb_per_second);
+               n.shard.transfer_uses_spare_capacity = !c.transfer_mb_per_second;
+               if (c.transfer_mb_per_second)
+                 n.shard.transfer_bytes_per_second =
+                     BytesOfMb(*c.transfer_mb_per_second);
              }),
       Number("transfer_yield_ms", &Config::transfer_yield_ms, "10", {0, 60'000},
              "throttle transfers while this node's p99 latency is above\n"

@@ -68,6 +68,22 @@ TEST_CASE("Pace: what begins to move begins slowly, and gets to the limit") {
   CHECK(moving.pace().bytes_per_second() == kLeast);
 }
 
+TEST_CASE("Pace: it exceeds the limit only while requests do not notice") {
+  constexpr RequestTimes kNoticed{100, absl::Milliseconds(4)};
+  ShardOptions options;
+  options.transfer_uses_spare_capacity = true;
+  Moving moving(options);
+  moving.pace().OnRequestTimes(kQuick);  // the usual
+  for (const RequestTimes& unnoticed : {kNone, kQuick}) {
+    CHECK(moving.After(unnoticed, 30) > 16 * kMost);
+    CHECK(moving.After(kNoticed) == kMost);
+    CHECK(moving.After(kNoticed, 30) == kMost);
+  }
+  CHECK(moving.After(kNone, 30) > 16 * kMost);
+  CHECK(moving.After(kSlow) == kMost / 2);
+  CHECK(moving.After(kSlow, 7) == kLeast);
+}
+
 // How many rows move in that time, a thousand at once, with looks between.
 uint64_t RowsMovedIn(absl::Duration time, uint32_t shards,
                      const RequestTimes& after_rows,

@@ -58,7 +58,12 @@ TEST_CASE("Settings: defaults and given values reach the options of the node") {
   CHECK(node.host.shards == 4);
   CHECK(node.shard.row_cache_bytes == 16 << 20);
   CHECK(node.shard.transfer_bytes_per_second == 32 << 20);
+  CHECK(node.shard.transfer_uses_spare_capacity);
   CHECK(node.shard.transfer_yield_floor == absl::InfiniteDuration());
+
+  REQUIRE(Set(config, "transfer_mb_per_second", "32").ok());
+  ApplySettings(config, node);
+  CHECK_FALSE(node.shard.transfer_uses_spare_capacity);
 }
 
 }  // namespace
