@@ -19,6 +19,9 @@ double BlobCollector::Cutoff(Family family, bool collecting) const {
   const auto figure = [&](const std::string& name) {
     return static_cast<double>(database_.Property(family, name));
   };
+  // One compaction would relocate more than its headroom. The reclaimer
+  // collects them in steps that fit the disk.
+  if (database_.IsUniversal(family)) return 0;
   const double allowed = collecting ? kGarbageToStop : kGarbageToStart;
   if (paused_for_ > 0 || figure(Properties::kLiveBlobFileGarbageSize) <=
                              allowed * figure(Properties::kLiveBlobFileSize)) {

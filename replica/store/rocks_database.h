@@ -20,6 +20,13 @@ inline rocksdb::Slice ToSlice(absl::string_view bytes) {
   return {bytes.data(), bytes.size()};
 }
 
+// Of its column family.
+inline const char* NameOf(Family family) {
+  constexpr std::array<const char*, kFamilyCount> kNames = {"rows", "log",
+                                                            "meta", "index"};
+  return kNames[static_cast<size_t>(family)];
+}
+
 struct RocksDatabase {
   rocksdb::ColumnFamilyHandle* handle(Family family) const {
     return families[static_cast<size_t>(family)];
@@ -35,6 +42,11 @@ struct RocksDatabase {
     return Property(
         family,
         absl::StrCat(rocksdb::DB::Properties::kNumFilesAtLevelPrefix, level));
+  }
+  // Then a manual compaction ignores its range, and rewrites the whole family.
+  bool IsUniversal(Family family) const {
+    return db.GetOptions(handle(family)).compaction_style ==
+           rocksdb::kCompactionStyleUniversal;
   }
   void Log(absl::string_view line) const {
     if (log) log(line);

@@ -30,9 +30,14 @@ double RocksGauges::PressureOf(Family family) const {
              options.write_buffer_size, 0);
   }
   if (options.disable_auto_compactions) return memtables;
+  uint64_t sorted_runs = database_.TablesAtLevel(family, 0);
+  if (options.compaction_style == rocksdb::kCompactionStyleUniversal) {
+    for (int level = 1; level < options.num_levels; ++level)
+      sorted_runs += database_.TablesAtLevel(family, level) > 0 ? 1 : 0;
+  }
   return std::max(
       {memtables,
-       Ramp(database_.TablesAtLevel(family, 0),
+       Ramp(sorted_runs,
             static_cast<uint64_t>(options.level0_slowdown_writes_trigger), 0.5),
        Ramp(database_.Property(family,
                                Properties::kEstimatePendingCompactionBytes),
@@ -81,6 +86,12 @@ void RocksGauges::WarnOfClosedFiles() {
                              files,
                              " data files can stay open; raise the limit on "
                              "open files (ulimit -Hn) and restart the node"));
+}
+
+void WrittenBytes::Add(const std::string& family, uint64_t bytes) {
+  for (size_t i = 0; i < kFamilyCount; ++i) {
+    if (family == NameOf(static_cast<Family>(i))) bytes_[i] += bytes;
+  }
 }
 
 }  // namespace dovetail::replica

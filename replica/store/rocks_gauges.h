@@ -3,11 +3,13 @@
 #ifndef DOVETAIL_REPLICA_STORE_ROCKS_GAUGES_H_
 #define DOVETAIL_REPLICA_STORE_ROCKS_GAUGES_H_
 
+#include <array>
 #include <atomic>
 #include <cstdint>
 #include <mutex>
 
 #include "replica/store/rocks_database.h"
+#include "rocksdb/listener.h"
 
 namespace dovetail::replica {
 
@@ -37,6 +39,26 @@ class RocksGauges {
   std::atomic<double> write_pressure_ = 0;
   std::atomic<uint64_t> live_bytes_ = 0;
   std::atomic<uint64_t> file_bytes_ = 0;
+};
+
+// What flushes and compactions have written to SST and blob files.
+class WrittenBytes final : public rocksdb::EventListener {
+ public:
+  uint64_t of(Family family) const {
+    return bytes_[static_cast<size_t>(family)];
+  }
+
+  void OnTableFileCreated(const rocksdb::TableFileCreationInfo& file) override {
+    Add(file.cf_name, file.file_size);
+  }
+  void OnBlobFileCreated(const rocksdb::BlobFileCreationInfo& file) override {
+    Add(file.cf_name, file.total_blob_bytes);
+  }
+
+ private:
+  void Add(const std::string& family, uint64_t bytes);
+
+  std::array<std::atomic<uint64_t>, kFamilyCount> bytes_ = {};
 };
 
 }  // namespace dovetail::replica

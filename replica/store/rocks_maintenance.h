@@ -17,12 +17,20 @@ namespace dovetail::replica {
 
 struct RocksMaintenance {
   RocksMaintenance(RocksDatabase opened, DiskSpace& space)
-      : database(std::move(opened)), reclaimer(database, space) {}
+      : database(std::move(opened)),
+        headroom(space.headroom()),
+        reclaimer(database, space) {}
 
   void OnFilesChanged() {
     gauges.UpdateWritePressure();
-    gauges.UpdateSizes();
+    UpdateSizes();
     blob_collector.Adjust();
+  }
+  void UpdateSizes() {
+    gauges.UpdateSizes();
+    if (!database.IsUniversal(Family::kRows)) return;
+    headroom.set_table_bytes(database.Property(
+        Family::kRows, rocksdb::DB::Properties::kLiveSstFilesSize));
   }
   // Afterwards no other thread uses it, RocksDB's listeners included.
   void Stop() {
@@ -35,6 +43,7 @@ struct RocksMaintenance {
   }
 
   const RocksDatabase database;
+  CompactionHeadroom& headroom;
   RocksGauges gauges{database};
   BlobCollector blob_collector{database};
   DamagedBlobs damaged_blobs{database};

@@ -64,10 +64,11 @@ double AgeCutoff(const rocksdb::ColumnFamilyMetaData& files,
 void SpaceReclaimer::Tick() {
   const uint64_t tick = ++ticks_;
   NoteMemtables();
+  space_.headroom().OnTick();
   if (shrinkage_ < 0) shrinkage_ = 0;
   // A failure to measure also fails commits, which report it.
-  const bool is_short =
-      space_.Measure().value_or(UINT64_MAX) < 2 * space_.reserve_bytes();
+  const bool is_short = space_.Measure().value_or(UINT64_MAX) <
+                        2 * space_.reserve_bytes() + space_.headroom().bytes();
   if (!is_short && tick % kTicksPerCheck != 0 && !progress().running) return;
   task_.TryStart([this, tick] {
     if (progress().running) return CompactEverything();
@@ -187,7 +188,8 @@ EntryCount SpaceReclaimer::CountOf(Family family,
 
 absl::StatusOr<uint64_t> SpaceReclaimer::SpareBytes() {
   DOVETAIL_ASSIGN_OR_RETURN(const uint64_t free, space_.Measure());
-  return free - std::min(free, space_.reserve_bytes());
+  return free -
+         std::min(free, space_.reserve_bytes() + space_.headroom().bytes());
 }
 
 // Rewriting a file that a backup links to adds its live data, and frees
@@ -274,7 +276,8 @@ absl::Status SpaceReclaimer::CollectBlobs(Family family,
       goal = file.blob_file_number;
   }
   for (uint64_t done = 0; done < goal;) {
-    DOVETAIL_ASSIGN_OR_RETURN(const uint64_t free, space_.Measure());
+    DOVETAIL_ASSIGN_OR_RETURN(uint64_t free, space_.Measure());
+    free -= std::min(free, space_.headroom().bytes());
     // Where possible it leaves the reserve alone, so that writes continue.
     const uint64_t room =
         std::max(free - std::min(free, space_.reserve_bytes()),
@@ -297,7 +300,9 @@ absl::Status SpaceReclaimer::CollectBlobs(Family family,
 absl::Status SpaceReclaimer::CompactInSteps(Family family,
                                             uint64_t last_blob_file) {
   const std::vector<std::string> ends =
-      StepEnds(FilesOfFamily(database_, family));
+      database_.IsUniversal(family)
+          ? std::vector<std::string>()
+          : StepEnds(FilesOfFamily(database_, family));
   rocksdb::CompactRangeOptions options = BackgroundCompaction();
   options.blob_garbage_collection_policy =
       rocksdb::BlobGarbageCollectionPolicy::kForce;

@@ -6,7 +6,8 @@
 // once that is a fifth of it. As the disk fills, the threshold falls to 1%.
 //
 // A compaction covers the keys of one file of the last level at a time, and
-// then rewrites as many blob files at a time as fit the free space.
+// then rewrites as many blob files at a time as fit the free space. A universal
+// one covers all keys at once.
 // Thread-safe.
 #ifndef DOVETAIL_REPLICA_STORE_ROCKS_RECLAIMER_H_
 #define DOVETAIL_REPLICA_STORE_ROCKS_RECLAIMER_H_
@@ -66,7 +67,7 @@ class SpaceReclaimer {
   // `loaded`.
   EntryCount CountOf(Family family, const rocksdb::SstFileMetaData& file,
                      bool& loaded);
-  // Free bytes beyond the reserve.
+  // Free bytes beyond the reserve and the headroom.
   absl::StatusOr<uint64_t> SpareBytes();
   absl::Status CheckNotPinned(Family family);
   uint64_t BytesOnDisk();

@@ -40,6 +40,22 @@ rocksdb::BlockBasedTableOptions TableOptions(
   return table;
 }
 
+// Keys are hashed, so every leveled compaction overlaps a whole level.
+void UseUniversalCompaction(rocksdb::ColumnFamilyOptions& family) {
+  family.compaction_style = rocksdb::kCompactionStyleUniversal;
+  family.level_compaction_dynamic_level_bytes = false;
+  family.compaction_options_universal.max_size_amplification_percent = 50;
+  // Or even a small database would have files of the last level's size, each of
+  // which is lost with one bad block.
+  family.target_file_size_base *= 4;
+  family.target_file_size_multiplier = 1;
+  // These count sorted runs, each of which a read may have to search.
+  family.level0_file_num_compaction_trigger = 10;
+  // By default, all rows would be rewritten every 30 days.
+  family.ttl = 0;
+  family.periodic_compaction_seconds = 0;
+}
+
 }  // namespace
 
 rocksdb::DBOptions DatabaseOptions(const RocksOptions& options,
@@ -50,8 +66,9 @@ rocksdb::DBOptions DatabaseOptions(const RocksOptions& options,
   result.create_if_missing = true;
   result.create_missing_column_families = true;
   result.max_background_flushes = 1;
-  result.max_background_compactions =
-      std::max(1, options.background_jobs_max - 1);
+  // A universal compaction can take hours, and writes need others meanwhile.
+  result.max_background_compactions = std::max(
+      options.universal_compaction ? 2 : 1, options.background_jobs_max - 1);
   result.max_subcompactions =
       static_cast<uint32_t>(std::max(1, options.background_jobs_max / 4));
   if (options.before_background_job) {
@@ -111,6 +128,8 @@ rocksdb::ColumnFamilyOptions FamilyOptions(
   result.disable_auto_compactions = !options.automatic_compactions;
   result.target_file_size_base = options.table_bytes_max;
   result.target_file_size_multiplier = 2;
+  if (family == Family::kRows && options.universal_compaction)
+    UseUniversalCompaction(result);
   if (family == Family::kMeta)
     result.sst_partitioner_factory = NewMetaPartitioner(1 << 20);
   result.compression = Supported(rocksdb::kLZ4Compression);
@@ -124,7 +143,12 @@ rocksdb::ColumnFamilyOptions FamilyOptions(
   }
 
   result.enable_blob_files = has_values && options.blob_bytes_min > 0;
-  result.min_blob_size = options.blob_bytes_min;
+  // Log entries are seldom read, so the further read costs them nothing.
+  constexpr size_t kLogBlobBytesMin = 512;
+  result.min_blob_size =
+      family == Family::kLog
+          ? std::min(options.blob_bytes_min, kLogBlobBytesMin)
+          : options.blob_bytes_min;
   result.blob_file_size = 2 * options.table_bytes_max;
   result.blob_compression_type = result.compression;
   if (family == Family::kRows) result.blob_cache = cache;

@@ -2,9 +2,11 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <optional>
 
 #include "absl/strings/str_cat.h"
 #include "crdt/check.h"
+#include "replica/store/rocks_database.h"
 #include "replica/store/rocks_errors.h"
 
 namespace dovetail::replica {
@@ -13,11 +15,22 @@ namespace {
 // A file's I/O priority does not tell: during a write stall, flushes have the
 // same.
 thread_local bool thread_compacts = false;
+// If it compacts the rows.
+thread_local std::optional<int> thread_rows_job;
 
 class CompactionMarker final : public rocksdb::EventListener {
  public:
-  void OnSubcompactionBegin(const rocksdb::SubcompactionJobInfo&) override {
+  explicit CompactionMarker(CompactionHeadroom& headroom)
+      : headroom_(headroom) {}
+
+  void OnSubcompactionBegin(const rocksdb::SubcompactionJobInfo& job) override {
     thread_compacts = true;
+    thread_rows_job.reset();
+    if (job.cf_name == NameOf(Family::kRows)) thread_rows_job = job.job_id;
+  }
+  void OnCompactionCompleted(rocksdb::DB*,
+                             const rocksdb::CompactionJobInfo& job) override {
+    headroom_.OnEnded(job.job_id);
   }
   void OnSubcompactionCompleted(const rocksdb::SubcompactionJobInfo&) override {
     thread_compacts = false;
@@ -26,6 +39,9 @@ class CompactionMarker final : public rocksdb::EventListener {
   void OnFlushBegin(rocksdb::DB*, const rocksdb::FlushJobInfo&) override {
     thread_compacts = false;
   }
+
+ private:
+  CompactionHeadroom& headroom_;
 };
 
 class SpaceCheckedFile final : public rocksdb::FSWritableFileOwnerWrapper {
@@ -40,6 +56,7 @@ class SpaceCheckedFile final : public rocksdb::FSWritableFileOwnerWrapper {
                            rocksdb::IODebugContext* debug) override {
     constexpr size_t kCheckEveryBytes = 256 << 10;
     if ((unchecked_ += data.size()) >= kCheckEveryBytes) {
+      if (job_) space_.headroom().OnWritten(*job_, unchecked_);
       unchecked_ = 0;
       if (!space_.HasRoomToCompact())
         return rocksdb::IOStatus::NoSpace("the disk reserve is used up");
@@ -49,13 +66,20 @@ class SpaceCheckedFile final : public rocksdb::FSWritableFileOwnerWrapper {
 
  private:
   DiskSpace& space_;
+  const std::optional<int> job_ = thread_rows_job;
   size_t unchecked_ = 0;
 };
+
+std::string Beyond(uint64_t headroom) {
+  if (headroom == 0) return "";
+  return absl::StrCat(", on top of ", headroom,
+                      " bytes that compaction = \"universal\" needs");
+}
 
 }  // namespace
 
 std::shared_ptr<rocksdb::EventListener> DiskSpace::NewListener() {
-  return std::make_shared<CompactionMarker>();
+  return std::make_shared<CompactionMarker>(headroom_);
 }
 
 bool DiskSpace::IsPinned(const std::string& file) {
@@ -70,13 +94,14 @@ absl::StatusOr<uint64_t> DiskSpace::Measure() {
   DOVETAIL_RETURN_IF_ERROR(
       ToStatus(GetFreeSpace(directory_, {}, &free, nullptr),
                absl::StrCat("get the free disk space of ", directory_)));
-  const bool full = free < reserve_bytes_;
+  const uint64_t headroom = headroom_.bytes();
+  const bool full = free - std::min(free, headroom) < reserve_bytes_;
   if (is_full_.exchange(full) != full && log_) {
     log_(full
              ? absl::StrCat(
                    "writes are refused, except for removals: the disk holding ",
                    directory_, " has less than the reserve of ", reserve_bytes_,
-                   " bytes free")
+                   " bytes free", Beyond(headroom))
              : absl::StrCat("the disk holding ", directory_,
                             " has enough free space again"));
   }
@@ -86,14 +111,15 @@ absl::StatusOr<uint64_t> DiskSpace::Measure() {
 absl::Status DiskSpace::MeasureAndCheck(SpaceUse use) {
   DOVETAIL_ASSIGN_OR_RETURN(const uint64_t free, Measure());
   const uint64_t required = FreeBytesRequired(use, reserve_bytes_);
-  if (free >= required) return absl::OkStatus();
+  const uint64_t headroom = use == SpaceUse::kRemoval ? 0 : headroom_.bytes();
+  if (free - std::min(free, headroom) >= required) return absl::OkStatus();
   // End users may see this, so only the log names the directory.
   return absl::ResourceExhaustedError(
       absl::StrCat("the data directory's disk has ", free,
                    " bytes free, less than the reserve of ", reserve_bytes_,
                    use == SpaceUse::kRemoval
                        ? absl::StrCat("; even removals need ", required)
-                       : ""));
+                       : Beyond(headroom)));
 }
 
 bool DiskSpace::HasRoomToCompact() {

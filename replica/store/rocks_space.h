@@ -2,7 +2,8 @@
 //
 // A log write or flush that finds no room ends the process, whereas a
 // compaction just starts over. So as RocksDB's file system, this fails
-// compactions before they take the last of the reserve. Thread-safe.
+// compactions before they take the last of the reserve. New data must also
+// leave the headroom of universal compaction free. Thread-safe.
 #ifndef DOVETAIL_REPLICA_STORE_ROCKS_SPACE_H_
 #define DOVETAIL_REPLICA_STORE_ROCKS_SPACE_H_
 
@@ -16,6 +17,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
+#include "replica/store/rocks_headroom.h"
 #include "replica/store/storage.h"
 #include "rocksdb/file_system.h"
 #include "rocksdb/listener.h"
@@ -34,7 +36,7 @@ class DiskSpace final : public rocksdb::FileSystemWrapper {
         log_(std::move(log)) {}
 
   // The database needs it too, to mark the files of compactions.
-  static std::shared_ptr<rocksdb::EventListener> NewListener();
+  std::shared_ptr<rocksdb::EventListener> NewListener();
 
   // Whether a backup has a hard link to that file of the database.
   bool IsPinned(const std::string& file);
@@ -51,6 +53,7 @@ class DiskSpace final : public rocksdb::FileSystemWrapper {
   void set_memtable_bytes(uint64_t bytes) { memtable_bytes_ = bytes; }
 
   uint64_t reserve_bytes() const { return reserve_bytes_; }
+  CompactionHeadroom& headroom() { return headroom_; }
   bool is_full() const { return is_full_; }
 
   const char* Name() const override { return "dovetail.space"; }
@@ -63,7 +66,8 @@ class DiskSpace final : public rocksdb::FileSystemWrapper {
   const std::string directory_;
   const uint64_t reserve_bytes_;
   const std::function<void(absl::string_view)> log_;
-  std::atomic<bool> is_full_ = false;  // below the reserve
+  CompactionHeadroom headroom_;
+  std::atomic<bool> is_full_ = false;  // for new data
   std::atomic<uint64_t> memtable_bytes_ = 0;
 };
 

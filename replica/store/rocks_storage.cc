@@ -37,9 +37,6 @@
 namespace dovetail::replica {
 namespace {
 
-constexpr std::array<const char*, kFamilyCount> kFamilyNames = {
-    "rows", "log", "meta", "index"};
-
 constexpr uint64_t kSpaceCheckBytes = 1 << 20;
 
 }  // namespace
@@ -83,6 +80,8 @@ struct RocksStorage::Impl {
   const std::shared_ptr<PatientFiles> patient_files;
   const std::shared_ptr<DiskSpace> space;
   std::shared_ptr<rocksdb::Env> database_env;  // with what RocksDB uses of both
+  const std::shared_ptr<WrittenBytes> written =
+      std::make_shared<WrittenBytes>();
   GapFilter gap_filter;
   std::shared_ptr<StandIns> stand_ins;  // null where all tables open
   TableWatch damaged;
@@ -139,8 +138,8 @@ std::vector<rocksdb::ColumnFamilyDescriptor> RocksStorage::Impl::Families(
     const RocksOptions& options) const {
   std::vector<rocksdb::ColumnFamilyDescriptor> result;
   for (size_t i = 0; i < kFamilyCount; ++i) {
-    result.emplace_back(kFamilyNames[i],
-                        FamilyOptions(static_cast<Family>(i), options, cache));
+    const auto family = static_cast<Family>(i);
+    result.emplace_back(NameOf(family), FamilyOptions(family, options, cache));
   }
   result.emplace_back(rocksdb::kDefaultColumnFamilyName,
                       rocksdb::ColumnFamilyOptions());
@@ -159,7 +158,8 @@ void RocksStorage::Impl::Take(
 rocksdb::Status RocksStorage::Impl::OpenDatabase(const RocksOptions& options) {
   rocksdb::DBOptions database_options =
       DatabaseOptions(options, *database_env, gap_filter);
-  database_options.listeners.push_back(DiskSpace::NewListener());
+  database_options.listeners.push_back(space->NewListener());
+  database_options.listeners.push_back(written);
   database_options.listeners.push_back(std::make_shared<Listener>(
       [this](rocksdb::DB& from) {
         RecordFiles(from);
@@ -339,7 +339,7 @@ RocksStorage::RocksStorage(std::unique_ptr<Impl> impl)
     : impl_(std::move(impl)) {
   impl_->reader = View(ReadMode::kNormal);
   impl_->is_maintained = true;
-  impl_->maintenance->gauges.UpdateSizes();
+  impl_->maintenance->UpdateSizes();
 }
 
 RocksStorage::~RocksStorage() = default;
@@ -559,6 +559,10 @@ absl::Status RocksStorage::MergeSmallFiles() {
   return Commit(nothing, CommitMode::kWritten);
 }
 
+uint64_t RocksStorage::compaction_headroom_bytes() const {
+  return impl_->space->headroom().bytes();
+}
+
 RocksStats RocksStorage::stats() const {
   const auto property = [this](const std::string& name) {
     uint64_t value = 0;
@@ -579,6 +583,9 @@ RocksStats RocksStorage::stats() const {
   result.block_cache_bytes = impl_->cache->GetUsage();
   result.pending_compaction_bytes =
       property(Properties::kEstimatePendingCompactionBytes);
+  result.rows_written_bytes = impl_->written->of(Family::kRows);
+  result.log_written_bytes = impl_->written->of(Family::kLog);
+  result.compaction_headroom_bytes = compaction_headroom_bytes();
   result.background_errors = database_property(Properties::kBackgroundErrors);
   result.writes_stopped = database_property(Properties::kIsWriteStopped);
   result.is_read_only = impl_->has_failed.load();

@@ -72,9 +72,13 @@ struct RocksOptions {
   size_t write_buffer_bytes = 64 << 20;
   // A compaction begins a new table at this size, doubled at each lower level.
   uint64_t table_bytes_max = 64 << 20;
-  // Rows and log entries of this size or more go to blob files, which
-  // compactions do not rewrite. 0: none do.
+  // Rows of this size or more go to blob files, which compactions do not
+  // rewrite; so do log entries, from a smaller size on. 0: none do.
   size_t blob_bytes_min = 0;
+  // Of the rows. It writes less than leveled compaction, but can rewrite them
+  // all at once; the space for that is kept free (rocks_space.h). A database
+  // can be opened with either.
+  bool universal_compaction = false;
   // All memtables together, including those that are being flushed.
   size_t memtable_bytes_max = 512 << 20;
   // Logs on disk, and so what recovery reads at a start: a few seconds. Without
@@ -110,6 +114,10 @@ struct RocksStats {
   uint64_t memtable_bytes = 0;
   uint64_t block_cache_bytes = 0;
   uint64_t pending_compaction_bytes = 0;
+  // By flushes and compactions, since the start.
+  uint64_t rows_written_bytes = 0;
+  uint64_t log_written_bytes = 0;
+  uint64_t compaction_headroom_bytes = 0;
   uint64_t background_errors = 0;  // failed flushes and compactions
   // A write failed; nothing can be written any more.
   bool is_read_only = false;
@@ -196,6 +204,8 @@ class RocksStorage final : public Storage {
   CompactionProgress compaction() const;
 
   RocksStats stats() const;
+  // Free disk space that universal compaction needs, and new data cannot use.
+  uint64_t compaction_headroom_bytes() const;
 
  private:
   struct Impl;

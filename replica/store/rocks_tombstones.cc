@@ -10,8 +10,10 @@ void TombstoneCompactor::OnScan(Family family, std::string begin,
   // A compaction rewrites a memtable, the upper levels and one table of each
   // lower level, and handles about this many bytes in the time of one skip.
   constexpr uint64_t kBytesPerSkip = 128;
-  const uint64_t bytes =
-      std::clamp<uint64_t>(gauges_.file_bytes(), 16 << 20, 1 << 30);
+  // A universal one rewrites the whole family.
+  const uint64_t bytes = std::clamp<uint64_t>(
+      gauges_.file_bytes(), 16 << 20,
+      database_.IsUniversal(family) ? UINT64_MAX : 1 << 30);
   if ((skipped_ += skipped) < bytes / kBytesPerSkip) return;
   task_.TryStart(
       [this, family, begin = std::move(begin), end = std::move(end)] {

@@ -99,6 +99,7 @@ struct Config {
   uint32_t journal_mb = 0;
   uint32_t memory_budget_mb = 0;
   uint32_t disk_reserve_mb = 0;
+  bool universal_compaction = false;
   bool caches_reduced = false;  // below their settings, to fit the machine
   uint32_t scrub_days = 0;
   absl::Duration fsync_period;

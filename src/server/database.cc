@@ -18,6 +18,9 @@ std::vector<std::pair<std::string, uint64_t>> StorageNumbers(
           {"memtable_bytes", stats.memtable_bytes},
           {"block_cache_bytes", stats.block_cache_bytes},
           {"pending_compaction_bytes", stats.pending_compaction_bytes},
+          {"rows_written_bytes", stats.rows_written_bytes},
+          {"log_written_bytes", stats.log_written_bytes},
+          {"compaction_headroom_bytes", stats.compaction_headroom_bytes},
           {"background_errors", stats.background_errors},
           {"tables_damaged", stats.tables_damaged},
           {"tables_given_up", stats.tables_given_up},
@@ -55,6 +58,7 @@ absl::StatusOr<std::unique_ptr<replica::RocksStorage>> OpenStorage(
       std::max<uint64_t>(options.log_bytes_max, options.memtable_bytes_max / 2);
   // Such a value nearly fills a block, so it compresses no better in a table.
   options.blob_bytes_min = 3 << 10;
+  options.universal_compaction = config.universal_compaction;
   options.background_jobs_max =
       static_cast<int>(std::clamp(CoresOfMachine() / 2, 3u, 32u));
   options.disk_reserve_bytes = uint64_t{config.disk_reserve_mb} << 20;

@@ -245,11 +245,13 @@ net::Node::Hooks HooksOf(const Config& config, ClusterState& state,
   hooks.maintain = std::bind_front(&StorageService::Maintain, service);
   hooks.housekeeping = [service] { service->Housekeeping(); };
   hooks.memory_used = MemoryInUse;
-  hooks.disk_space = [&config] {
+  hooks.disk_space = [&config, &storage] {
     std::error_code error;
     auto space = std::filesystem::space(
         absl::StrCat(config.data_dir, "/", kDatabaseDirectory), error);
     space.capacity -= space.free - space.available;  // as df counts it
+    space.available -= std::min<uintmax_t>(space.available,
+                                           storage.compaction_headroom_bytes());
     return error ? std::filesystem::space_info{} : space;
   };
   hooks.storage = [&storage] { return StorageNumbers(storage); };

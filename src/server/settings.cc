@@ -57,6 +57,15 @@ absl::Status SetPlain(net::PlainFrom& out, const std::string& text) {
   return absl::OkStatus();
 }
 
+absl::Status SetCompaction(bool& is_universal, const std::string& text) {
+  if (text != "leveled" && text != "universal") {
+    return absl::InvalidArgumentError(
+        absl::StrCat("\"", text, "\" is neither leveled nor universal"));
+  }
+  is_universal = text == "universal";
+  return absl::OkStatus();
+}
+
 absl::Status SetLogLevel(std::string& out, const std::string& text) {
   for (const char* level : {"debug", "info", "warn", "error"}) {
     if (text == level) {
@@ -440,6 +449,10 @@ std::vector<Setting> ResourceRows() {
              [](const Config& c, Node& n) {
                n.disk_reserve_bytes = BytesOfMb(c.disk_reserve_mb);
              }),
+      Parsed("compaction", &Config::universal_compaction, SetCompaction,
+             "leveled",
+             "leveled, or universal, which writes less and needs as much\n"
+             "free disk space as the data takes"),
   };
 }
 

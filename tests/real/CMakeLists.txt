@@ -99,6 +99,8 @@ process_test("real: a full node does not deny a change of settings"
              reserve_test.py FULL settings)
 process_test("real: a conditional removal names a disk that is full to the end"
              reserve_test.py FULL conditional_removal)
+process_test("real: universal compaction keeps its headroom free"
+             reserve_test.py FULL STORAGE universal)
 process_test("real: disk space returns on request"
              space_test.py compact)
 process_test("real: disk space returns by itself, whatever removed the data"

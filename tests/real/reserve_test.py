@@ -123,6 +123,29 @@ def conditional_removal(site):
                        {**on, "verb": "delete"}]}]))
 
 
+def universal(site):
+    """Its headroom counts as used, until the node is switched back."""
+    with small_disks(site, "a"):
+        site.found("a")
+        site.run("a", "exec --timeout 60s",
+                 lines=bulk.text_of(bulk.writes(bulk.keys(8000), 2500)))
+        wanted = bulk.contents(site, "a")
+        site.soon("a", "cluster compact a")
+        site.kill("a")
+        disk_full_test.fill(types.SimpleNamespace(data="a"),
+                            (RESERVE_MB + 4) << 20)
+        site.start("a", "--compaction universal")
+        harness.wait_until(lambda: "universal" in site.attempt(
+            "a", "register write probe k v").stdout, "a refusal")
+        harness.wait_until(lambda: "Disk full" in site.attempt(
+            "a", "cluster health").stdout, "the finding")
+        bulk.require_same(bulk.contents(site, "a"), wanted, "when universal")
+        site.kill("a")
+        site.start("a")
+        site.soon("a", "register write probe k v")
+        bulk.require_same(bulk.contents(site, "a"), wanted, "when leveled")
+
+
 def every_removal(site):
     with small_disks(site, "abc"):
         site.found(*"abc")
@@ -211,4 +234,4 @@ if __name__ == "__main__":
     disk_full_test.enter_namespace()
     sys.exit(by_hand.main(__doc__, every_removal, start_and_expire, one_full,
                           three_full, relieved_by_join, settings,
-                          conditional_removal, mb=128))
+                          conditional_removal, universal, mb=128))
