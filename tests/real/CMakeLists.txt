@@ -101,6 +101,8 @@ process_test("real: a conditional removal names a disk that is full to the end"
              reserve_test.py FULL conditional_removal)
 process_test("real: universal compaction keeps its headroom free"
              reserve_test.py FULL STORAGE universal)
+process_test("real: nodes that share a machine hold no partition twice"
+             shared_machine_test.py FULL)
 process_test("real: disk space returns on request"
              space_test.py compact)
 process_test("real: disk space returns by itself, whatever removed the data"
