@@ -53,11 +53,15 @@ process_test("the table of many writers can be made"
 add_dependencies(process_programs dovetail-fleet dovetail-users dovetail-writers dovetail_slow_disk)
 if(NOT DOVETAIL_HOOKS)
   process_test("the benchmarks of large data run" disk.py FULL
-               --scale 0.005 --seconds 0.2)
+               --scale 0.005 --seconds 0.2 --turns 1)
   process_test("the benchmark of cold quorums runs" cold_quorums.py FULL
                --records 2000 --turns 2 --seconds 0.2)
   process_test("the benchmark of a steady load runs" steady.py FULL
                --seconds 0.5)
+  process_test("the benchmark of latency under load runs" curve.py FULL
+               --seconds 0.2 --turns 1 --plot latency.svg)
+  process_test("the benchmark of cluster sizes runs" cluster_size.py FULL
+               --seconds 0.2 --turns 1)
   process_test("the benchmark of HTTP runs" http_port.py FULL
                --records 200 --turns 1 --no-etcd)
   process_test("a request costs no more instructions than recorded"

@@ -7,6 +7,8 @@
   cold       uniform reads and overwrites on a slow disk, and hot keys meanwhile
   load       4 GB of incompressible 4 KB values, then uniform reads
   bootstrap  4,000,000 rows to an empty node, in 1 partition and in 64
+  rebuild    2 GB of 1 KB values to an empty node, with the default settings
+  written    what flushes and compactions write for 700,000 values of 1 KB
   expiry     keys with a TTL, written as fast as the node takes them
   tables     cold reads of the same rows in about 150 and 15,000 SST files
   partitions the same load on three nodes with 256 and 4,096 partitions
@@ -18,7 +20,9 @@
 import argparse
 import concurrent.futures
 import csv
+import json
 import shutil
+import statistics
 import subprocess
 import sys
 import tempfile
@@ -30,8 +34,8 @@ from beside import Report
 # An untyped helper of the tests, which `beside` has put on the path.
 from cluster import ClusterError  # type: ignore[import]
 from large_node import LARGE_DISK_BYTES, large
-from servers import (Figures, Server, dovetail, peak_mib, slow_disk, started,
-                     usage)
+from servers import (Dovetail, Figures, Server, dovetail, peak_mib, slow_disk,
+                     started, usage)
 
 
 def cold_figures(server: Server, native: bool) -> Figures:
@@ -80,6 +84,15 @@ def load(options: argparse.Namespace, store: str) -> Figures:
             "their p99, us": reads["latency_us"]["p99"]}
 
 
+def wipe(nodes: Dovetail) -> None:
+    """Restarts the last node on an empty disk."""
+    node = nodes.cluster.nodes[-1]
+    nodes.cluster.kill(node)
+    shutil.rmtree(node.data)
+    nodes.cluster.launch(node)
+    nodes.cluster.wait_ready(node)
+
+
 def bootstrap(options: argparse.Namespace, store: str) -> Figures:
     rows = int(4e6 * options.scale)
     settings = "transfer_mb_per_second = 0\ntransfer_yield_ms = 0"
@@ -88,16 +101,64 @@ def bootstrap(options: argparse.Namespace, store: str) -> Figures:
         with dovetail(options, store, settings, "ab", partitions, 1) as pair:
             pair.bench(f"--records {rows} --value-bytes 64 --in-flight 1024 "
                        "--timeout 30s --skip-run", native=True)
-            cluster, node = pair.cluster, pair.cluster.nodes[1]
-            cluster.kill(node)
-            shutil.rmtree(node.data)
-            cluster.launch(node)
-            cluster.wait_ready(node)
+            wipe(pair)
+            node = pair.cluster.nodes[1]
             while (done := pair.rows(1)) < rows:
                 print(f"  {done / rows:.0%}", end="\r", file=sys.stderr)
                 time.sleep(1)
             for name, figure in usage(node.process.pid).items():
                 figures[f"{partitions} partition(s): {name}"] = figure
+    return figures
+
+
+def rebuild(options: argparse.Namespace, store: str) -> Figures:
+    """The load is at the source, and reads and writes other keys."""
+    rows = int(2e6 * options.scale)
+    requests = ("--key-prefix other --workload a --r 1 --w 1 --rate 2000 "
+                "--seconds 1")
+    seconds, p99s = [], []
+    with dovetail(options, store, "", "ab", 64, 1) as pair:
+        pair.bench(f"--records {rows} --value-bytes 1000 --in-flight 1024 "
+                   "--w all --timeout 30s --skip-run", native=True)
+        for _ in range(options.turns):
+            wipe(pair)
+            began = time.monotonic()
+            while (done := pair.rows(1)) < rows:
+                print(f"  {done / rows:.0%}", end="\r", file=sys.stderr)
+                time.sleep(0.25)
+            seconds.append(time.monotonic() - began)
+        pair.bench(requests, native=True)
+        for _ in range(options.turns):
+            wipe(pair)
+            during: list[float] = []
+            while not during or (len(during) < 20 and pair.rows(1) < rows):
+                during.append(pair.bench(f"{requests} --skip-load",
+                                         native=True)["latency_us"]["p99"])
+            # The first seconds are those of a slow start.
+            p99s.append(statistics.median(during[len(during) // 4:]))
+    return {"idle: elapsed, s": statistics.median(seconds),
+            "under load: p99, us": statistics.median(p99s)}
+
+
+def written(options: argparse.Namespace, store: str) -> Figures:
+    """As multiples of the values' size. Small memtables imitate much data."""
+    records = int(700_000 * options.scale)
+    small = "memtables_mb = 48"
+    figures = {}
+    for name, settings in (("defaults", ""), ("small, leveled", small),
+                           ("small, universal",
+                            f'{small}\ncompaction = "universal"')):
+        with dovetail(options, store, settings) as node:
+            node.bench(f"--records {records} --value-bytes 1000 --in-flight "
+                       "256 --timeout 30s --skip-run", native=True)
+            time.sleep(30 * min(1, options.scale))  # for the last compactions
+            storage = json.loads(node.cluster.run(
+                ["status", "--json"], node.node).stdout)["storage"]
+            for family in "rows", "log":
+                figures[f"{name}: {family}"] = (
+                    storage[f"{family}_written_bytes"] / records / 1000)
+            figures[f"{name}: all"] = (
+                usage(node.process.pid)["written, MB"] * 1000 / records)
     return figures
 
 
@@ -197,7 +258,7 @@ def threads(options: argparse.Namespace, store: str) -> Figures:
 CASES: dict[str, Callable[[argparse.Namespace, str], Figures]] = {
     "cold": cold, "load": load, "bootstrap": bootstrap, "expiry": expiry,
     "tables": tables, "partitions": many_partitions, "memory": memory,
-    "threads": threads, "large": large}
+    "threads": threads, "rebuild": rebuild, "written": written, "large": large}
 
 
 def compare(options: argparse.Namespace, case: str) -> None:
@@ -206,7 +267,7 @@ def compare(options: argparse.Namespace, case: str) -> None:
         stores["kvrocks"] = "kvrocks"
     if options.redis and case == "memory":
         stores["redis"] = "redis"
-    if options.other and case != "threads":
+    if options.other and case not in ("threads", "written"):
         stores["other"] = options.other
     columns = []
     for name, store in stores.items():
@@ -232,12 +293,13 @@ def main() -> int:
     parser.add_argument("--disk-us", type=int, default=500,
                         help="latency of the slow disk")
     parser.add_argument("--seconds", type=float, default=3, help="of each run")
+    parser.add_argument("--turns", type=int, default=3, help="of `rebuild`")
     parser.add_argument("--scale", type=float, default=1, help="of the data")
     options = parser.parse_args()
     if not set(options.cases) <= set(CASES):
         parser.error(f"the cases are: {', '.join(CASES)}")
-    if not min(options.seconds, options.scale) > 0:
-        parser.error("--seconds and --scale must be above 0")
+    if not min(options.seconds, options.scale, options.turns) > 0:
+        parser.error("--seconds, --turns and --scale must be above 0")
     if options.kvrocks and shutil.which("kvrocks") is None:
         parser.error("kvrocks is not in PATH; conda-forge has a package of it")
     cases = options.cases or [case for case in CASES if case != "large"]

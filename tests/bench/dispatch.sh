@@ -64,7 +64,13 @@ run_benchmark() {
     return
   fi
   local script=tests/demo/bench.py
-  if [[ ${1:-} == --disk ]]; then
+  if [[ ${1:-} == --curve ]]; then
+    script=tests/bench/curve.py
+    shift
+  elif [[ ${1:-} == --cluster-size ]]; then
+    script=tests/bench/cluster_size.py
+    shift
+  elif [[ ${1:-} == --disk ]]; then
     script=tests/bench/disk.py
     shift
   elif [[ ${1:-} == --quorums ]]; then

@@ -35,6 +35,7 @@ SECTIONS = {
     "data-larger-than-memory": [
         "bench/disk.py --kvrocks --seconds 2 cold",
         "bench/disk.py --kvrocks --scale 0.25 load"],
+    "bytes-written": ["bench/disk.py written"],
     "redis-clients": ["bench/disk.py --kvrocks --redis --seconds 2 memory",
                       "bench/disk.py --seconds 1 threads"],
     "http": ["bench/http_port.py"],
