@@ -10,7 +10,7 @@ is installed and may use tracepoints.
 
   redis   a primary and two replicas, append-only files fsynced each second;
           each SET is followed by WAIT 1
-  kvrocks the same with Apache Kvrocks as it comes
+  kvrocks the same with Apache Kvrocks, with one worker for each core
   etcd    three members as they come, so each write is fsynced; through the JSON
           gateway
   DIR     the programs of another build of Dovetail
@@ -41,6 +41,7 @@ from cluster import Cluster, ClusterError, free_port  # noqa: E402
 from wire import RedisCluster  # noqa: E402
 
 START_SECONDS_MAX = 60
+CORES = str(len(os.sched_getaffinity(0)))
 PROGRAMS = {"redis": "redis-server", "kvrocks": "kvrocks", "etcd": "etcd"}
 PACKAGES = {"redis": "Debian's redis-server", "etcd": "Debian's etcd-server",
             "kvrocks": "conda-forge's kvrocks"}
@@ -123,7 +124,7 @@ def redis_commands() -> Commands:
 
 
 def kvrocks_commands() -> Commands:
-    return replicated_commands(["kvrocks", "--dir", "."],
+    return replicated_commands(["kvrocks", "--dir", ".", "--workers", CORES],
                                lambda port: ["--slaveof", f"127.0.0.1 {port}"])
 
 

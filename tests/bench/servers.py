@@ -11,7 +11,7 @@ import tempfile
 from collections.abc import Iterator
 from pathlib import Path
 
-from beside import PROGRAMS, Report, Store, bench_of
+from beside import CORES, PROGRAMS, Report, Store, bench_of
 # Untyped helpers of the tests, which `beside` has put on the path.
 from cluster import free_port  # type: ignore[import]
 from wire import RedisCluster, harness  # type: ignore[import]
@@ -121,7 +121,8 @@ def started(options: argparse.Namespace, store: str,
         server = OtherStore(
             options, PROGRAMS[store], directory,
             'appendonly yes\nsave ""' if store == "redis"
-            else "rocksdb.block_cache_size 12" * small_caches)
+            else f"workers {CORES}\n"
+            + "rocksdb.block_cache_size 12" * small_caches)
         try:
             yield server
         finally:
