@@ -56,8 +56,6 @@ if(NOT DOVETAIL_HOOKS)
                --scale 0.005 --seconds 0.2 --turns 1)
   process_test("the benchmark of cold quorums runs" cold_quorums.py FULL
                --records 2000 --turns 2 --seconds 0.2)
-  process_test("the benchmark of a steady load runs" steady.py FULL
-               --seconds 0.5)
   process_test("the benchmark of latency under load runs" curve.py FULL
                --seconds 0.2 --turns 1 --plot latency.svg)
   process_test("the benchmark of cluster sizes runs" cluster_size.py FULL

@@ -8,7 +8,7 @@
   load       4 GB of incompressible 4 KB values, then uniform reads
   bootstrap  4,000,000 rows to an empty node, in 1 partition and in 64
   rebuild    2 GB of 1 KB values to an empty node, with the default settings
-  written    what flushes and compactions write for 700,000 values of 1 KB
+  written    what flushes and compactions write for values of 1 KB
   expiry     keys with a TTL, written as fast as the node takes them
   tables     cold reads of the same rows in about 150 and 15,000 SST files
   partitions the same load on three nodes with 256 and 4,096 partitions
@@ -142,12 +142,13 @@ def rebuild(options: argparse.Namespace, store: str) -> Figures:
 
 def written(options: argparse.Namespace, store: str) -> Figures:
     """As multiples of the values' size. Small memtables imitate much data."""
-    records = int(700_000 * options.scale)
     small = "memtables_mb = 48"
     figures = {}
-    for name, settings in (("defaults", ""), ("small, leveled", small),
-                           ("small, universal",
-                            f'{small}\ncompaction = "universal"')):
+    for name, values, settings in (
+            ("defaults", 700_000, ""), ("small, leveled", 3_000_000, small),
+            ("small, universal", 3_000_000,
+             f'{small}\ncompaction = "universal"')):
+        records = int(values * options.scale)
         with dovetail(options, store, settings) as node:
             node.bench(f"--records {records} --value-bytes 1000 --in-flight "
                        "256 --timeout 30s --skip-run", native=True)

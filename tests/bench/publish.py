@@ -22,7 +22,11 @@ LOAD = "--load {bin}/region_load"
 TURNS = "--turns 5 --seconds 1"
 # Scripts are under tests/ and get --bin. {previous} has the previous release.
 SECTIONS = {
-    "defaults": ["demo/bench.py", "bench/steady.py"],
+    "defaults": ["demo/bench.py"],
+    "latency-under-load": ["bench/curve.py --plot docs/latency.svg"],
+    "cluster-size": ["bench/cluster_size.py"],
+    "bytes-written": ["bench/disk.py written"],
+    "rebuilds": ["bench/disk.py --other {previous} rebuild"],
     "the-previous-release": [
         f"bench/beside.py --beside {{previous}} {TURNS} {load}"
         for load in ("--workload a", "--workload c",
@@ -35,7 +39,6 @@ SECTIONS = {
     "data-larger-than-memory": [
         "bench/disk.py --kvrocks --seconds 2 cold",
         "bench/disk.py --kvrocks --scale 0.25 load"],
-    "bytes-written": ["bench/disk.py written"],
     "redis-clients": ["bench/disk.py --kvrocks --redis --seconds 2 memory",
                       "bench/disk.py --seconds 1 threads"],
     "http": ["bench/http_port.py"],
