@@ -49,4 +49,8 @@ if(NOT DOVETAIL_SANITIZE)
   target_link_options(dovetaild PRIVATE LINKER:--no-as-needed)
   target_link_libraries(dovetaild PRIVATE ${JEMALLOC_LIBRARY})
 endif()
+# For src/package/optimize_node.sh.
+if(CMAKE_SYSTEM_PROCESSOR STREQUAL x86_64 AND CMAKE_BUILD_TYPE STREQUAL Release)
+  target_link_options(dovetaild PRIVATE LINKER:--emit-relocs)
+endif()
 install(TARGETS dovetaild RUNTIME)

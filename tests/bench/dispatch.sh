@@ -7,7 +7,7 @@ run_benchmark() {
   export DOVETAIL_TIMED=1
   if [[ ${1:-} == --bounds ]]; then
     need "${packages_test[@]}" "${packages_full[@]}"
-    configure_and_build release process_programs
+    build_as_packaged process_programs
     package_js
     need_js_tools tests/js
     run_tests release 1 -L '^timed$' "${@:2}"
@@ -19,8 +19,8 @@ run_benchmark() {
       redis-tools valgrind
     package_js
     need_js_tools tests/js
-    configure_and_build release dovetaild dovetail dovetail_python \
-      dovetail_slow_disk region_load dovetail-{bench,count,fleet,users} \
+    build_as_packaged dovetail_python \
+      dovetail_slow_disk region_load dovetail-{count,fleet,users} \
       dovetail-{edge,repair,ring,swim}-table
     python3 -B tests/bench/publish.py --bin build/release/bin "${@:2}" </dev/null
     return
@@ -33,19 +33,19 @@ run_benchmark() {
   fi
   if [[ ${1:-} == --python ]]; then
     need python3-redis
-    configure_and_build release dovetaild dovetail dovetail_python
+    build_as_packaged dovetail_python
     # The system's interpreter has the modules of the system's packages.
     /usr/bin/python3 -B tests/bindings/bench.py --bin build/release/bin "${@:2}"
     return
   fi
   if [[ ${1:-} == --queries || ${1:-} == --users ]]; then
-    configure_and_build release dovetaild dovetail dovetail_python dovetail-users
+    build_as_packaged dovetail_python dovetail-users
     python3 -B "tests/bindings/${1#--}_bench.py" --bin build/release/bin "${@:2}"
     return
   fi
   if [[ ${1:-} == --http ]]; then
     command -v etcd >/dev/null || need etcd-server
-    configure_and_build release dovetaild dovetail dovetail-bench
+    build_as_packaged
     python3 -B tests/bench/http_port.py --bin build/release/bin "${@:2}" </dev/null
     return
   fi
@@ -53,12 +53,12 @@ run_benchmark() {
     need chromium
     package_js
     need_js_tools tests/js
-    configure_and_build release dovetaild dovetail dovetail_python
+    build_as_packaged dovetail_python
     python3 -B tests/bindings/js_test.py --bin build/release/bin Benchmark
     return
   fi
   if [[ ${1:-} == --remote-bootstrap ]]; then
-    configure_and_build release dovetaild dovetail
+    build_as_packaged
     python3 tests/bench/remote_bootstrap.py --bin build/release/bin "${@:2}" \
       </dev/null
     return
@@ -87,7 +87,6 @@ run_benchmark() {
     esac
   fi
   [[ $script != tests/bench/disk.py ]] || need redis-tools
-  configure_and_build release dovetaild dovetail dovetail-bench \
-    dovetail_slow_disk dovetail-tables
+  build_as_packaged dovetail_slow_disk dovetail-tables
   python3 "$script" --bin build/release/bin "$@" </dev/null
 }
