@@ -6,7 +6,7 @@
 
 #include "absl/strings/string_view.h"
 #include "crdt/check.h"
-#include "replica/session_token.h"
+#include "replica/causality/session_token.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   using dovetail::replica::SessionToken;

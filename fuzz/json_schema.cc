@@ -7,7 +7,7 @@
 #include "crdt/check.h"
 #include "crdt/json/schema.h"
 #include "crdt/json/schema_check.h"
-#include "replica/schema_patterns.h"
+#include "replica/schema/schema_patterns.h"
 #include "tests/crdt/json_world.h"
 
 namespace dovetail::crdt {

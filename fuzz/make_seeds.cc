@@ -13,8 +13,8 @@
 #include "crdt/check.h"
 #include "crdt/mutate.h"
 #include "fuzz/seed_file.h"
+#include "replica/causality/session_token.h"
 #include "replica/cluster/gossip_message.h"
-#include "replica/session_token.h"
 #include "tests/crdt/world.h"
 
 namespace dovetail::crdt::model {

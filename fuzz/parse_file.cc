@@ -14,8 +14,8 @@
 #include "net/tls/identity.h"
 #include "src/backup/manifest.h"
 #include "src/cli/forms.h"
-#include "src/server/cluster_file.h"
-#include "src/server/config.h"
+#include "src/server/data/cluster_file.h"
+#include "src/server/settings/config.h"
 
 namespace dovetail {
 namespace {

@@ -19,17 +19,17 @@
 #include "crdt/dot.h"
 #include "net/health_report.h"
 #include "net/maintenance.h"
+#include "replica/access/rights.h"
 #include "replica/bucket_properties.h"
 #include "replica/cluster/changes.h"
 #include "replica/ids.h"
 #include "replica/maybe.h"
 #include "replica/measure/node_load.h"
-#include "replica/object_copy.h"
+#include "replica/protocol/object_copy.h"
 #include "replica/request.h"
 #include "replica/retry_after.h"
-#include "replica/rights.h"
-#include "replica/schema_definition.h"
-#include "replica/shard_stats.h"
+#include "replica/schema/schema_definition.h"
+#include "replica/shard/shard_stats.h"
 
 namespace dovetail::net {
 

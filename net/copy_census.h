@@ -1,5 +1,5 @@
-// The complete, reachable copies of each partition (replica/copies.h), in one
-// node's view of the cluster.
+// The complete, reachable copies of each partition
+// (replica/ownership/copies.h), in one node's view of the cluster.
 #ifndef DOVETAIL_NET_COPY_CENSUS_H_
 #define DOVETAIL_NET_COPY_CENSUS_H_
 
@@ -8,7 +8,7 @@
 
 #include "net/client_types.h"
 #include "replica/cluster/cluster_config.h"
-#include "replica/copies.h"
+#include "replica/ownership/copies.h"
 
 namespace dovetail::net {
 

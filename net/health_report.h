@@ -13,7 +13,7 @@
 #include <vector>
 
 #include "replica/ids.h"
-#include "replica/shard_stats.h"
+#include "replica/shard/shard_stats.h"
 
 namespace dovetail::net {
 

@@ -7,7 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
-#include "replica/user_rules.h"
+#include "replica/access/user_rules.h"
 
 namespace dovetail::net {
 namespace {

@@ -4,7 +4,7 @@
 
 #include "crdt/check.h"
 #include "crdt/codec.h"
-#include "replica/regional_gap.h"
+#include "replica/ownership/regional_gap.h"
 
 namespace dovetail::net {
 

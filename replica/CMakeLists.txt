@@ -184,9 +184,9 @@ set(only_for_nodes
   store/bucket_size.cc
 )
 if(NOT DOVETAIL_LIBRARIES_ONLY)
-  target_sources(dovetail_replica PRIVATE ${only_for_nodes} schema_patterns.cc)
+  target_sources(dovetail_replica PRIVATE ${only_for_nodes} schema/schema_patterns.cc)
   # A batch of its own, so that the edge's libraries do not need RE2.
-  set_source_files_properties(schema_patterns.cc PROPERTIES
+  set_source_files_properties(schema/schema_patterns.cc PROPERTIES
     SKIP_UNITY_BUILD_INCLUSION ON)
   find_package(PkgConfig REQUIRED)
   pkg_check_modules(RE2 REQUIRED re2)

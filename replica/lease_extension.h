@@ -4,7 +4,7 @@
 #define DOVETAIL_REPLICA_LEASE_EXTENSION_H_
 
 #include "absl/time/time.h"
-#include "replica/placement.h"
+#include "replica/ownership/placement.h"
 
 namespace dovetail::replica {
 

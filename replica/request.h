@@ -16,10 +16,10 @@
 #include "crdt/operation.h"
 #include "crdt/query.h"
 #include "crdt/session.h"
+#include "replica/causality/session_token.h"
 #include "replica/ids.h"
-#include "replica/offline_info.h"
+#include "replica/protocol/offline_info.h"
 #include "replica/query/index_definition.h"
-#include "replica/session_token.h"
 
 namespace dovetail::replica {
 

@@ -191,6 +191,12 @@ class TidyTest(unittest.TestCase):
         self.assert_found(found, "the top level has no room for scripts")
         self.assert_found(found, "a path of one machine")
 
+    def test_too_many_headers_at_the_top_of_a_folder_are_found(self):
+        files = {f"replica/{n}.h": "" for n in range(tidy.TOP_HEADERS_MAX)}
+        self.assertFalse(any("headers" in f for f in self.findings(files)))
+        self.assert_found(self.findings({**files, "replica/more.h": ""}),
+                          "replica/ has over 15 headers")
+
 
 class LintTest(unittest.TestCase):
     """In a repository of its own."""

@@ -18,6 +18,8 @@ import sys
 
 FILE_LINES_MAX = 600
 FUNCTION_LINES_MAX = 70
+GROUPED = ("replica", "src/client", "src/server")
+TOP_HEADERS_MAX = 15
 
 TOP_LEVEL = {
     "CMakeLists.txt", "CMakePresets.json", "crdt", "replica", "net", "src",
@@ -478,6 +480,15 @@ def check_figures(tree):
                    f"the figure {match[0]} is not in {source}")
 
 
+def check_grouping(tree):
+    for folder in GROUPED:
+        headers = [path for path in tree.matching(".h")
+                   if os.path.dirname(path) == folder]
+        for path in headers[TOP_HEADERS_MAX:]:
+            yield path, 1, (f"{folder}/ has over {TOP_HEADERS_MAX} headers; "
+                            "move some to the folders of their jobs")
+
+
 def check_places(tree):
     for path in tree.files:
         top = path.split("/", 1)[0]
@@ -492,7 +503,7 @@ def check_places(tree):
 
 RULES = (check_includes, check_imports, check_banned, check_lengths,
          check_guards, check_dead, check_links, check_anchors, check_figures,
-         check_places)
+         check_grouping, check_places)
 
 
 def findings(root):

@@ -16,8 +16,8 @@
 #include "net/client_types.h"
 #include "net/host/host.h"
 #include "net/io/event_loop.h"
-#include "replica/command_request.h"
 #include "replica/measure/request_stats.h"
+#include "replica/protocol/command_request.h"
 
 namespace dovetail::net {
 

@@ -25,8 +25,8 @@
 #include "net/client_types.h"
 #include "net/tls/identity.h"
 #include "net/wire/client_codec.h"
+#include "replica/access/rights.h"
 #include "replica/protocol/follow_message.h"
-#include "replica/rights.h"
 
 namespace dovetail::net {
 

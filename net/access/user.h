@@ -10,7 +10,7 @@
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "net/identity_name.h"
-#include "replica/user_rules.h"
+#include "replica/access/user_rules.h"
 
 namespace dovetail::net {
 

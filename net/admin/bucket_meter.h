@@ -28,7 +28,7 @@
 #include "net/io/event_loop.h"
 #include "net/maintenance.h"
 #include "net/peer/cluster_driver.h"
-#include "replica/copies.h"
+#include "replica/ownership/copies.h"
 
 namespace dovetail::net {
 

@@ -13,7 +13,7 @@
 #include "net/client_types.h"
 #include "net/peer/cluster_driver.h"
 #include "net/tls/tls_context.h"
-#include "replica/rights.h"
+#include "replica/access/rights.h"
 
 namespace dovetail::net {
 

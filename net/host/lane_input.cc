@@ -9,10 +9,10 @@
 #include "crdt/delta_size.h"
 #include "net/host/fair_queue.h"
 #include "net/host/prefetch.h"
+#include "replica/causality/session_token.h"
 #include "replica/commands/command_message.h"
 #include "replica/measure/request_window.h"
 #include "replica/retry_after.h"
-#include "replica/session_token.h"
 
 namespace dovetail::net {
 

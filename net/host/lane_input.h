@@ -16,10 +16,10 @@
 #include "net/host/lane_queue.h"
 #include "replica/bucket_properties.h"
 #include "replica/ids.h"
-#include "replica/placement.h"
+#include "replica/ownership/placement.h"
+#include "replica/ownership/ring_stamp.h"
 #include "replica/protocol/message.h"
 #include "replica/request.h"
-#include "replica/ring_stamp.h"
 #include "replica/shard/control_input.h"
 #include "replica/shard/shard.h"
 

@@ -13,7 +13,7 @@
 #include "absl/time/time.h"
 #include "net/health_report.h"
 #include "replica/measure/request_stats.h"
-#include "replica/shard_stats.h"
+#include "replica/shard/shard_stats.h"
 
 namespace dovetail::net {
 

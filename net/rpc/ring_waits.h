@@ -12,7 +12,7 @@
 
 #include "absl/time/time.h"
 #include "net/io/event_loop.h"
-#include "replica/ring_stamp.h"
+#include "replica/ownership/ring_stamp.h"
 
 namespace dovetail::net {
 

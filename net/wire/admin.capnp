@@ -249,7 +249,7 @@ struct EdgesReply {
   more @2 :Bool;
 }
 
-# Meanings in replica/object_copy.h; bytes in docs/formats.md.
+# Meanings in replica/protocol/object_copy.h; bytes in docs/formats.md.
 struct InspectReply {
   error @0 :Error;
   leaves @1 :List(Leaf);
@@ -459,7 +459,7 @@ struct RightsRequest {
   }
 }
 
-# Meanings in replica/rights.h.
+# Meanings in replica/access/rights.h.
 struct RightsRule {
   who @0 :Text;
   bucket @1 :Data;
@@ -485,7 +485,7 @@ struct Backup {
   path @0 :Text;  # on the machine of the node
   files @1 :UInt64;
   bytes @2 :UInt64;
-  copies @3 :Data;  # replica/copies.h; empty before release 0.3.0
+  copies @3 :Data;  # replica/ownership/copies.h; empty before release 0.3.0
 }
 
 # --- Maintenance: meanings in net/maintenance.h ------------------------------

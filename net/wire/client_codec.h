@@ -20,8 +20,8 @@
 #include "absl/types/span.h"
 #include "net/client_types.h"
 #include "net/wire/dovetail.capnp.h"
+#include "replica/ownership/ring_stamp.h"
 #include "replica/request.h"
-#include "replica/ring_stamp.h"
 
 namespace dovetail::net {
 

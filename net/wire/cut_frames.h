@@ -7,8 +7,8 @@
 #include <vector>
 
 #include "replica/ids.h"
+#include "replica/ownership/ring_stamp.h"
 #include "replica/protocol/message.h"
-#include "replica/ring_stamp.h"
 
 namespace dovetail::net {
 

@@ -5,7 +5,7 @@
 #include "absl/status/statusor.h"
 #include "absl/types/span.h"
 #include "net/wire/operation.capnp.h"
-#include "replica/offline_info.h"
+#include "replica/protocol/offline_info.h"
 
 namespace dovetail::net {
 

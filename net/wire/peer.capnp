@@ -96,7 +96,7 @@ struct Hello {
   # It started on an empty disk as a first member, and knows of no member that
   # did not: replica/cluster/announcements.h.
   founder @27 :Bool;
-  nonce @28 :UInt64;  # random, of its disk: replica/origin.h
+  nonce @28 :UInt64;  # random, of its disk: replica/origin/origin.h
 }
 
 # What a client of Redis has published, for the subscribers at the receiver.
@@ -146,7 +146,7 @@ struct PeerMessage {
       ringLow @75 :UInt64;
       stateHigh @65 :UInt64;
       stateLow @66 :UInt64;
-      standing @68 :UInt8;  # replica/standing.h
+      standing @68 :UInt8;  # replica/ownership/standing.h
       wallMs @71 :UInt64;  # the sender's clock; 0: not said
       abridged @107 :Abridged;  # with it, `durable` is what is not
       seals @112 :Data;  # an event set; absent: none
@@ -178,7 +178,7 @@ struct PeerMessage {
       applied @21 :Data;
       superseded @22 :Data;  # the dots alone, for nodes that know no more
       supersededAt @88 :Data;  # of the object's leaves; absent: as above
-      standing @69 :UInt8;  # replica/standing.h
+      standing @69 :UInt8;  # replica/ownership/standing.h
       epoch @70 :UInt64;
       ringHigh @76 :UInt64;  # as in ack
       ringLow @77 :UInt64;

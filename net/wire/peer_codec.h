@@ -26,8 +26,8 @@
 #include "replica/features.h"
 #include "replica/ids.h"
 #include "replica/measure/node_load.h"
+#include "replica/ownership/ring_stamp.h"
 #include "replica/protocol/message.h"
-#include "replica/ring_stamp.h"
 
 namespace dovetail::net {
 

@@ -8,9 +8,9 @@
 #include "crdt/delta.h"
 #include "crdt/limits.h"
 #include "net/wire/peer_codec.h"
+#include "replica/causality/seal.h"
 #include "replica/cluster/ring.h"
 #include "replica/protocol/follow_message.h"
-#include "replica/seal.h"
 
 namespace dovetail::net::peer_parts {
 

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "net/wire/admin.capnp.h"
-#include "replica/schema_definition.h"
+#include "replica/schema/schema_definition.h"
 
 namespace dovetail::net {
 

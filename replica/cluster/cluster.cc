@@ -10,7 +10,7 @@
 #include "crdt/json/schema.h"
 #include "crdt/text.h"
 #include "replica/hash.h"
-#include "replica/schema_patterns.h"
+#include "replica/schema/schema_patterns.h"
 
 namespace dovetail::replica {
 namespace {

@@ -57,7 +57,7 @@
 #include "replica/cluster/voting.h"
 #include "replica/ids.h"
 #include "replica/measure/node_load.h"
-#include "replica/ring_stamp.h"
+#include "replica/ownership/ring_stamp.h"
 #include "replica/splitmix.h"
 
 namespace dovetail::replica {

@@ -48,9 +48,9 @@
 #include "replica/cluster/transfer_switch.h"
 #include "replica/features.h"
 #include "replica/ids.h"
-#include "replica/origin.h"
+#include "replica/origin/origin.h"
+#include "replica/ownership/ring_stamp.h"
 #include "replica/peer_knows.h"
-#include "replica/ring_stamp.h"
 
 namespace dovetail::replica {
 

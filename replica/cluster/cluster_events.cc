@@ -2,8 +2,8 @@
 
 #include <utility>
 
-#include "replica/schema_patterns.h"
-#include "replica/schemas.h"
+#include "replica/schema/schema_patterns.h"
+#include "replica/schema/schemas.h"
 
 namespace dovetail::replica {
 

@@ -9,12 +9,12 @@
 #include <variant>
 #include <vector>
 
+#include "replica/access/rights.h"
 #include "replica/bucket_properties.h"
 #include "replica/cluster/cluster_config.h"
 #include "replica/cluster/ring.h"
 #include "replica/features.h"
 #include "replica/ids.h"
-#include "replica/rights.h"
 
 namespace dovetail::replica {
 

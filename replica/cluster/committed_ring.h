@@ -12,7 +12,7 @@
 #include "replica/cluster/ring.h"
 #include "replica/cluster/voted_ring.h"
 #include "replica/hash.h"
-#include "replica/ring_stamp.h"
+#include "replica/ownership/ring_stamp.h"
 
 namespace dovetail::replica {
 

@@ -9,7 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "crdt/check.h"
 #include "crdt/hooks.h"
-#include "replica/placement.h"
+#include "replica/ownership/placement.h"
 
 namespace dovetail::replica {
 namespace {

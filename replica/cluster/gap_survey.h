@@ -1,5 +1,5 @@
-// Which regional gaps (replica/regional_gap.h) the next voted ring opens and
-// closes.
+// Which regional gaps (replica/ownership/regional_gap.h) the next voted ring
+// opens and closes.
 #ifndef DOVETAIL_REPLICA_CLUSTER_GAP_SURVEY_H_
 #define DOVETAIL_REPLICA_CLUSTER_GAP_SURVEY_H_
 
@@ -12,7 +12,7 @@
 #include "absl/status/statusor.h"
 #include "replica/cluster/cluster_snapshot.h"
 #include "replica/cluster/ring_plan.h"
-#include "replica/regional_gap.h"
+#include "replica/ownership/regional_gap.h"
 
 namespace dovetail::replica {
 

@@ -17,7 +17,7 @@
 
 #include "absl/time/time.h"
 #include "replica/ids.h"
-#include "replica/ring_stamp.h"
+#include "replica/ownership/ring_stamp.h"
 
 namespace dovetail::replica {
 

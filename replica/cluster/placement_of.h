@@ -9,8 +9,8 @@
 
 #include "replica/cluster/cluster_config.h"
 #include "replica/cluster/ring.h"
-#include "replica/placement.h"
-#include "replica/ring_stamp.h"
+#include "replica/ownership/placement.h"
+#include "replica/ownership/ring_stamp.h"
 
 namespace dovetail::replica {
 

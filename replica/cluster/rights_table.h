@@ -18,10 +18,10 @@
 
 #include "absl/status/status.h"
 #include "crdt/codec.h"
+#include "replica/access/rights.h"
 #include "replica/cluster/seen_stamps.h"
 #include "replica/cluster/stamp.h"
 #include "replica/ids.h"
-#include "replica/rights.h"
 
 namespace dovetail::replica {
 

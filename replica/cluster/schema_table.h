@@ -14,7 +14,7 @@
 #include "crdt/codec.h"
 #include "replica/cluster/seen_stamps.h"
 #include "replica/cluster/stamp.h"
-#include "replica/schema_definition.h"
+#include "replica/schema/schema_definition.h"
 
 namespace dovetail::replica {
 

@@ -10,7 +10,7 @@
 #include "absl/strings/string_view.h"
 #include "crdt/codec.h"
 #include "replica/cluster/stamp.h"
-#include "replica/ring_stamp.h"
+#include "replica/ownership/ring_stamp.h"
 
 namespace dovetail::replica {
 

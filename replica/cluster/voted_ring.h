@@ -11,7 +11,7 @@
 #include "crdt/codec.h"
 #include "replica/cluster/ring.h"
 #include "replica/ids.h"
-#include "replica/regional_gap.h"
+#include "replica/ownership/regional_gap.h"
 
 namespace dovetail::replica {
 

@@ -14,11 +14,11 @@
 #include "crdt/codec.h"
 #include "crdt/dot.h"
 #include "crdt/event_set.h"
-#include "replica/command_request.h"
 #include "replica/ids.h"
+#include "replica/ownership/ring_stamp.h"
+#include "replica/ownership/standing.h"
+#include "replica/protocol/command_request.h"
 #include "replica/protocol/message.h"
-#include "replica/ring_stamp.h"
-#include "replica/standing.h"
 
 namespace dovetail::replica {
 

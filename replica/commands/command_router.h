@@ -15,10 +15,10 @@
 #include <utility>
 #include <vector>
 
-#include "replica/command_request.h"
 #include "replica/commands/command_message.h"
 #include "replica/commands/command_runner.h"
 #include "replica/commands/homes.h"
+#include "replica/protocol/command_request.h"
 #include "replica/requests/alarms.h"
 #include "replica/shard/shard_core.h"
 #include "replica/shard/shard_part.h"

@@ -27,9 +27,9 @@
 #include <utility>
 #include <vector>
 
-#include "replica/command_request.h"
 #include "replica/commands/homes.h"
 #include "replica/commands/working_state.h"
+#include "replica/protocol/command_request.h"
 #include "replica/requests/alarms.h"
 #include "replica/requests/write_coordinator.h"
 #include "replica/shard/shard_core.h"

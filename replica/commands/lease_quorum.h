@@ -5,8 +5,8 @@
 #include <optional>
 
 #include "absl/functional/function_ref.h"
-#include "replica/placement.h"
-#include "replica/standing.h"
+#include "replica/ownership/placement.h"
+#include "replica/ownership/standing.h"
 
 namespace dovetail::replica {
 

@@ -8,8 +8,8 @@
 #include "crdt/check.h"
 #include "crdt/codec.h"
 #include "crdt/hooks.h"
+#include "replica/causality/fold.h"
 #include "replica/conditions/batch_planner.h"
-#include "replica/fold.h"
 #include "replica/hash.h"
 #include "replica/maybe.h"
 

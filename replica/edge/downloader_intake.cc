@@ -8,8 +8,8 @@
 #include "crdt/check.h"
 #include "crdt/hooks.h"
 #include "crdt/json/collect.h"
+#include "replica/causality/fold.h"
 #include "replica/edge/downloader.h"
-#include "replica/fold.h"
 #include "replica/hash.h"
 
 namespace dovetail::replica {

@@ -11,7 +11,7 @@
 
 #include "absl/container/btree_map.h"
 #include "crdt/type.h"
-#include "replica/offline_info.h"
+#include "replica/protocol/offline_info.h"
 
 namespace dovetail::replica {
 

@@ -12,8 +12,8 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "crdt/type.h"
-#include "replica/offline_info.h"
-#include "replica/origin.h"
+#include "replica/origin/origin.h"
+#include "replica/protocol/offline_info.h"
 #include "replica/store/storage.h"
 
 namespace dovetail::replica {

@@ -14,7 +14,7 @@
 #include "crdt/delta.h"
 #include "crdt/operation.h"
 #include "crdt/state_view.h"
-#include "replica/schemas.h"
+#include "replica/schema/schemas.h"
 #include "replica/store/storage.h"
 
 namespace dovetail::replica {

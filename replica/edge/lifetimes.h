@@ -8,8 +8,8 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "replica/edge/pending.h"
-#include "replica/offline_info.h"
 #include "replica/partition/object_rows.h"
+#include "replica/protocol/offline_info.h"
 
 namespace dovetail::replica {
 

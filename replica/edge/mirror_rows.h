@@ -14,8 +14,8 @@
 #include "replica/partition/leaf_parts.h"
 #include "replica/partition/object_rows.h"
 #include "replica/protocol/follow_message.h"
+#include "replica/protocol/subscription.h"
 #include "replica/store/row_store.h"
-#include "replica/subscription.h"
 
 namespace dovetail::replica {
 

@@ -24,7 +24,7 @@
 #include "crdt/operation.h"
 #include "crdt/session.h"
 #include "replica/edge/expiry_chains.h"
-#include "replica/offline_info.h"
+#include "replica/protocol/offline_info.h"
 #include "replica/store/row_store.h"
 #include "replica/store/storage.h"
 

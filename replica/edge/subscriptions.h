@@ -16,9 +16,9 @@
 #include "absl/status/status.h"
 #include "absl/strings/string_view.h"
 #include "replica/follow/follower.h"
+#include "replica/protocol/subscription.h"
 #include "replica/request.h"
 #include "replica/store/row_store.h"
-#include "replica/subscription.h"
 
 namespace dovetail::replica {
 

@@ -4,7 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "crdt/check.h"
-#include "replica/undelete_marks.h"
+#include "replica/origin/undelete_marks.h"
 
 namespace dovetail::replica {
 

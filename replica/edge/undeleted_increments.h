@@ -1,12 +1,12 @@
 // Keeps an edge from uploading increments to a cluster that may already hold
-// them as part of an undeleted sum (replica/undelete_marks.h).
+// them as part of an undeleted sum (replica/origin/undelete_marks.h).
 #ifndef DOVETAIL_REPLICA_EDGE_UNDELETED_INCREMENTS_H_
 #define DOVETAIL_REPLICA_EDGE_UNDELETED_INCREMENTS_H_
 
 #include "absl/status/status.h"
 #include "replica/edge/known_cluster.h"
 #include "replica/edge/pending.h"
-#include "replica/origin.h"
+#include "replica/origin/origin.h"
 
 namespace dovetail::replica {
 

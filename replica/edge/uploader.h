@@ -29,11 +29,11 @@
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "absl/types/span.h"
+#include "replica/causality/session_token.h"
 #include "replica/edge/pending.h"
 #include "replica/edge/refusals.h"
 #include "replica/edge/upload_order.h"
 #include "replica/request.h"
-#include "replica/session_token.h"
 
 namespace dovetail::replica {
 

@@ -6,9 +6,9 @@
 
 #include "absl/strings/str_cat.h"
 #include "crdt/hooks.h"
-#include "replica/fold.h"
+#include "replica/causality/fold.h"
+#include "replica/causality/seal.h"
 #include "replica/retry_after.h"
-#include "replica/seal.h"
 
 namespace dovetail::replica {
 

@@ -15,8 +15,8 @@
 #include "absl/status/status.h"
 #include "absl/strings/string_view.h"
 #include "absl/time/time.h"
+#include "replica/causality/session_token.h"
 #include "replica/follow/follower.h"
-#include "replica/session_token.h"
 
 namespace dovetail::replica {
 

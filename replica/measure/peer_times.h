@@ -30,7 +30,7 @@
 #include "absl/time/time.h"
 #include "replica/ids.h"
 #include "replica/options.h"
-#include "replica/placement.h"
+#include "replica/ownership/placement.h"
 
 namespace dovetail::replica {
 

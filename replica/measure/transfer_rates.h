@@ -9,7 +9,7 @@
 
 #include "absl/time/time.h"
 #include "replica/ids.h"
-#include "replica/shard_stats.h"
+#include "replica/shard/shard_stats.h"
 
 namespace dovetail::replica {
 

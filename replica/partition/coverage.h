@@ -1,4 +1,4 @@
-// Questions to a set of events that may name folds (replica/fold.h):
+// Questions to a set of events that may name folds (replica/causality/fold.h):
 //
 //   covers(S, dot)  =  dot is in S, or the table has it under a fold in S
 //

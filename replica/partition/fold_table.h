@@ -1,5 +1,6 @@
-// What the folds (replica/fold.h) of one partition stand for, on disk: a row
-// for each fold, and an index with a row for each writer. A fold never changes.
+// What the folds (replica/causality/fold.h) of one partition stand for, on
+// disk: a row for each fold, and an index with a row for each writer. A fold
+// never changes.
 //
 // A replica *knows* a fold that is in its table, and *has* one that is in its
 // E. Only owners keep a table. Questions about sets go through coverage.h.
@@ -20,7 +21,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
 #include "absl/types/span.h"
-#include "replica/fold.h"
+#include "replica/causality/fold.h"
 #include "replica/ids.h"
 #include "replica/store/row_store.h"
 

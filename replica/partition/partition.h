@@ -40,6 +40,7 @@
 #include "crdt/operation.h"
 #include "crdt/session.h"
 #include "replica/bucket_properties.h"
+#include "replica/causality/session_token.h"
 #include "replica/ids.h"
 #include "replica/options.h"
 #include "replica/partition/document_context.h"
@@ -59,7 +60,6 @@
 #include "replica/partition/session_shares.h"
 #include "replica/partition/tenure.h"
 #include "replica/protocol/range_message.h"
-#include "replica/session_token.h"
 #include "replica/store/digest.h"
 #include "replica/store/key_ranges.h"
 #include "replica/store/read_ahead.h"
@@ -140,7 +140,8 @@ class Partition {
   // Where there may be such, and whose; the shard's to see to (retire.h).
   EntryNotes& entries() { return entries_; }
 
-  // Requires: all events that they stand for are applied (replica/seal.h).
+  // Requires: all events that they stand for are applied
+  // (replica/causality/seal.h).
   void AddSeals(const crdt::EventSet& seals) {
     known_.AddSeals(seals);
     ++version_;  // peers are told

@@ -52,7 +52,7 @@ class PartitionContext {
   // Every dot that is known here before its event, whatever the leaf. Equal on
   // replicas with the same events and rows.
   crdt::EventSet Early() const;
-  // All events that these stand for are in E (replica/seal.h).
+  // All events that these stand for are in E (replica/causality/seal.h).
   const crdt::EventSet& seals() const { return seals_; }
   // What a pair of X takes beside the name of its leaf.
   static constexpr size_t kPairBytes = TokenShares::kPairBytes;

@@ -8,7 +8,7 @@
 #include "crdt/hooks.h"
 #include "crdt/json/schema_violation.h"
 #include "replica/partition/partition.h"
-#include "replica/schemas.h"
+#include "replica/schema/schemas.h"
 
 namespace dovetail::replica {
 

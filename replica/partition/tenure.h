@@ -2,7 +2,7 @@
 #ifndef DOVETAIL_REPLICA_PARTITION_TENURE_H_
 #define DOVETAIL_REPLICA_PARTITION_TENURE_H_
 
-#include "replica/ring_stamp.h"
+#include "replica/ownership/ring_stamp.h"
 
 namespace dovetail::replica {
 

@@ -15,10 +15,11 @@
 // has; the device asks again for the others. From then on a *position* in that
 // shard's journal stands for `shown`, so that events travel once.
 //
-// Version 2 adds folds (replica/fold.h) and wide leaves (crdt/wide_leaf.h).
-// `shown` may name folds, which a device cannot open: so it names the writers
-// that it cares about, and the owner lists their folded events. Of a wide leaf
-// only excerpts travel. Version 1 gets all events, and whole leaves.
+// Version 2 adds folds (replica/causality/fold.h) and wide leaves
+// (crdt/wide_leaf.h). `shown` may name folds, which a device cannot open: so it
+// names the writers that it cares about, and the owner lists their folded
+// events. Of a wide leaf only excerpts travel. Version 1 gets all events, and
+// whole leaves.
 //
 // Grammar: docs/formats.md, "Following changes".
 #ifndef DOVETAIL_REPLICA_PROTOCOL_FOLLOW_MESSAGE_H_
@@ -41,8 +42,8 @@
 #include "crdt/type.h"
 #include "crdt/wide_leaf.h"
 #include "replica/ids.h"
+#include "replica/protocol/subscription.h"
 #include "replica/request.h"
-#include "replica/subscription.h"
 
 namespace dovetail::replica {
 

@@ -23,13 +23,13 @@
 #include "crdt/dot.h"
 #include "crdt/event_set.h"
 #include "crdt/query.h"
-#include "replica/fold.h"
+#include "replica/causality/fold.h"
 #include "replica/ids.h"
+#include "replica/ownership/ring_stamp.h"
+#include "replica/ownership/standing.h"
 #include "replica/protocol/range_message.h"
 #include "replica/protocol/roll_message.h"
 #include "replica/request.h"
-#include "replica/ring_stamp.h"
-#include "replica/standing.h"
 #include "replica/store/list_scan.h"
 
 namespace dovetail::replica {

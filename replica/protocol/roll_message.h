@@ -11,7 +11,7 @@
 #include "crdt/dot.h"
 #include "crdt/event_set.h"
 #include "replica/ids.h"
-#include "replica/ring_stamp.h"
+#include "replica/ownership/ring_stamp.h"
 
 namespace dovetail::replica {
 

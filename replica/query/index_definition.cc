@@ -10,7 +10,7 @@
 #include "crdt/path.h"
 #include "crdt/text.h"
 #include "replica/hash.h"
-#include "replica/subscription.h"
+#include "replica/protocol/subscription.h"
 
 namespace dovetail::replica {
 namespace {

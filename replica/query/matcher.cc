@@ -14,7 +14,7 @@
 #include "crdt/limits.h"
 #include "crdt/text.h"
 #include "replica/hash.h"
-#include "replica/subscription.h"
+#include "replica/protocol/subscription.h"
 
 namespace dovetail::replica {
 namespace {

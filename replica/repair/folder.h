@@ -1,4 +1,4 @@
-// Makes folds (replica/fold.h), and spreads them among the owners.
+// Makes folds (replica/causality/fold.h), and spreads them among the owners.
 //
 //   making    the first complete owner in reach folds events of clients that
 //             are in its E and no longer in its log, and sends the fold to the
@@ -26,7 +26,7 @@
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "replica/repair/sync.h"
-#include "replica/round_slices.h"
+#include "replica/shard/round_slices.h"
 #include "replica/shard/shard_core.h"
 #include "replica/shard/shard_part.h"
 

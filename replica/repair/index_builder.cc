@@ -8,8 +8,8 @@
 #include "crdt/check.h"
 #include "crdt/hooks.h"
 #include "crdt/text.h"
-#include "replica/index_board.h"
 #include "replica/partition/documents.h"
+#include "replica/shard/index_board.h"
 
 namespace dovetail::replica {
 namespace {

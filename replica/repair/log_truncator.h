@@ -11,7 +11,7 @@
 
 #include "absl/time/time.h"
 #include "replica/repair/sync.h"
-#include "replica/round_slices.h"
+#include "replica/shard/round_slices.h"
 #include "replica/shard/shard_core.h"
 
 namespace dovetail::replica {

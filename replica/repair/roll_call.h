@@ -1,7 +1,7 @@
 // Which processes of nodes are over, so that nothing can be added any more to
 // what they counted? A counter's entry that is wholly reset may be taken away
-// once somebody has every addition to it (crdt/types/counter.h); what a process that
-// has ended had added may lie anywhere.
+// once somebody has every addition to it (crdt/types/counter.h); what a process
+// that has ended had added may lie anywhere.
 //
 //   asks      a complete owner that has a link to every member: first those
 //             that own nothing of the partition, and only when all of them have
@@ -33,8 +33,8 @@
 #include "crdt/dot.h"
 #include "crdt/event_set.h"
 #include "replica/ids.h"
+#include "replica/ownership/ring_stamp.h"
 #include "replica/protocol/roll_message.h"
-#include "replica/ring_stamp.h"
 
 namespace dovetail::replica {
 

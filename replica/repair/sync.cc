@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "crdt/hooks.h"
-#include "replica/round_slices.h"
+#include "replica/shard/round_slices.h"
 
 namespace dovetail::replica {
 namespace {

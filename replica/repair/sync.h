@@ -48,11 +48,11 @@
 #include "crdt/event_set.h"
 #include "replica/measure/sync_lag.h"
 #include "replica/measure/transfer_pace.h"
+#include "replica/ownership/ring_stamp.h"
 #include "replica/repair/log_reader.h"
 #include "replica/repair/remote_summaries.h"
 #include "replica/repair/source_choice.h"
 #include "replica/repair/summary_budget.h"
-#include "replica/ring_stamp.h"
 #include "replica/shard/shard_core.h"
 #include "replica/shard/shard_part.h"
 

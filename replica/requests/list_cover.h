@@ -13,7 +13,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "replica/ids.h"
-#include "replica/placement.h"
+#include "replica/ownership/placement.h"
 #include "replica/request.h"
 
 namespace dovetail::replica {

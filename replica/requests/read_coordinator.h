@@ -60,6 +60,7 @@
 
 #include "crdt/entry_window.h"
 #include "crdt/query.h"
+#include "replica/ownership/ring_stamp.h"
 #include "replica/partition/object_rows.h"
 #include "replica/requests/alarms.h"
 #include "replica/requests/forwarder.h"
@@ -67,7 +68,6 @@
 #include "replica/requests/quorum.h"
 #include "replica/requests/replica_set.h"
 #include "replica/requests/sealer.h"
-#include "replica/ring_stamp.h"
 #include "replica/shard/shard_core.h"
 #include "replica/shard/shard_part.h"
 

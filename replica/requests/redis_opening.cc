@@ -7,8 +7,8 @@
 #include "crdt/check.h"
 #include "crdt/condition.h"
 #include "crdt/operation.h"
-#include "replica/command_request.h"
 #include "replica/hash.h"
+#include "replica/protocol/command_request.h"
 #include "replica/retry_after.h"
 
 namespace dovetail::replica {

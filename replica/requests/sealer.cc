@@ -3,8 +3,8 @@
 #include <algorithm>
 
 #include "crdt/hooks.h"
+#include "replica/causality/seal.h"
 #include "replica/partition/partition.h"
-#include "replica/seal.h"
 
 namespace dovetail::replica {
 namespace {

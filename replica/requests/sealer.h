@@ -1,5 +1,5 @@
-// Makes seals (replica/seal.h), takes over those of others, and puts them into
-// session tokens.
+// Makes seals (replica/causality/seal.h), takes over those of others, and puts
+// them into session tokens.
 //
 //   making     an owner seals what it has once so many intervals of clients lie
 //              outside of its last seal
@@ -27,7 +27,7 @@
 #include "crdt/event_set.h"
 #include "replica/ids.h"
 #include "replica/protocol/message.h"
-#include "replica/round_slices.h"
+#include "replica/shard/round_slices.h"
 #include "replica/shard/shard_core.h"
 #include "replica/shard/shard_part.h"
 

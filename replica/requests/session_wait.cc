@@ -5,8 +5,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "crdt/hooks.h"
+#include "replica/causality/session_token.h"
 #include "replica/retry_after.h"
-#include "replica/session_token.h"
 
 namespace dovetail::replica {
 

@@ -10,7 +10,7 @@
 #include "crdt/expiry.h"
 #include "crdt/hooks.h"
 #include "crdt/json/collect.h"
-#include "replica/edge_events.h"
+#include "replica/causality/edge_events.h"
 #include "replica/partition/default_ttl.h"
 #include "replica/partition/write_times.h"
 

@@ -27,8 +27,8 @@
 #include "absl/types/span.h"
 #include "crdt/delta.h"
 #include "crdt/session.h"
-#include "replica/offline_info.h"
 #include "replica/partition/partition.h"
+#include "replica/protocol/offline_info.h"
 #include "replica/requests/corrections.h"
 
 namespace dovetail::replica {

@@ -10,9 +10,9 @@
 #include "crdt/dot.h"
 #include "replica/bucket_properties.h"
 #include "replica/features.h"
-#include "replica/placement.h"
+#include "replica/ownership/placement.h"
+#include "replica/ownership/ring_stamp.h"
 #include "replica/query/index_definition.h"
-#include "replica/ring_stamp.h"
 
 namespace dovetail::replica {
 

@@ -8,8 +8,8 @@
 
 #include "absl/status/status.h"
 #include "crdt/delta.h"
-#include "replica/command_request.h"
 #include "replica/partition/object_rows.h"
+#include "replica/protocol/command_request.h"
 #include "replica/protocol/follow_message.h"
 #include "replica/request.h"
 

@@ -9,7 +9,7 @@
 
 #include "absl/functional/function_ref.h"
 #include "absl/status/statusor.h"
-#include "replica/shard_stats.h"
+#include "replica/shard/shard_stats.h"
 #include "replica/store/storage.h"
 
 namespace dovetail::replica {

@@ -20,7 +20,7 @@
 #include <string>
 
 #include "absl/status/status.h"
-#include "replica/shard_stats.h"
+#include "replica/shard/shard_stats.h"
 #include "replica/store/rocks_database.h"
 #include "replica/store/rocks_space.h"
 #include "replica/store/rocks_task.h"

@@ -51,7 +51,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
-#include "replica/shard_stats.h"
+#include "replica/shard/shard_stats.h"
 #include "replica/store/storage.h"
 #include "rocksdb/rocksdb_namespace.h"
 

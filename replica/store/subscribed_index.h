@@ -11,8 +11,8 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
 #include "crdt/type.h"
+#include "replica/protocol/subscription.h"
 #include "replica/store/storage.h"
-#include "replica/subscription.h"
 
 namespace dovetail::replica {
 

@@ -16,7 +16,7 @@
 #include "absl/strings/str_replace.h"
 #include "crdt/check.h"
 #include "replica/cluster/placement_of.h"
-#include "replica/placement.h"
+#include "replica/ownership/placement.h"
 #include "replica/shard/shard.h"
 #include "replica/store/keys.h"
 #include "replica/store/rocks_storage.h"

@@ -30,7 +30,7 @@
 #include "absl/strings/string_view.h"
 #include "crdt/event_set.h"
 #include "replica/cluster/cluster_config.h"
-#include "replica/copies.h"
+#include "replica/ownership/copies.h"
 #include "replica/store/storage.h"
 
 namespace dovetail::backup {

@@ -4,8 +4,8 @@
 #include <cstdint>
 
 #include "absl/strings/str_cat.h"
-#include "replica/fork_id.h"
-#include "replica/origin.h"
+#include "replica/origin/fork_id.h"
+#include "replica/origin/origin.h"
 
 namespace dovetail::backup {
 namespace {

@@ -11,10 +11,10 @@
 
 #include "absl/strings/str_cat.h"
 #include "crdt/check.h"
+#include "replica/causality/fold.h"
 #include "replica/cluster/ring.h"
-#include "replica/fold.h"
-#include "replica/fork_id.h"
-#include "replica/undelete_marks.h"
+#include "replica/origin/fork_id.h"
+#include "replica/origin/undelete_marks.h"
 #include "src/backup/expiry_times.h"
 #include "src/files/files.h"
 

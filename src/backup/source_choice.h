@@ -6,8 +6,8 @@
 #include <set>
 #include <vector>
 
-#include "replica/copies.h"
-#include "replica/placement.h"
+#include "replica/ownership/copies.h"
+#include "replica/ownership/placement.h"
 
 namespace dovetail::backup {
 

@@ -15,7 +15,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/clock.h"
 #include "crdt/check.h"
-#include "src/client/steady_clock.h"
+#include "src/client/connection/steady_clock.h"
 
 namespace dovetail::bench {
 namespace {

@@ -18,9 +18,9 @@
 #include "src/c/edge_database.h"
 #include "src/c/edge_reports.h"
 #include "src/c/entry.h"
-#include "src/client/answers.h"
 #include "src/client/document.h"
-#include "src/client/handle_calls.h"
+#include "src/client/operations/answers.h"
+#include "src/client/operations/handle_calls.h"
 #include "src/edge/c/conversions.h"
 
 namespace dovetail::c_interface {

@@ -12,7 +12,7 @@
 #include "crdt/check.h"
 #include "src/c/database.h"
 #include "src/c/live_watch.h"
-#include "src/client/queries.h"
+#include "src/client/operations/queries.h"
 #include "src/edge/c/conversions.h"
 
 namespace dovetail::c_interface {

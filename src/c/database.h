@@ -9,7 +9,7 @@
 
 #include "absl/status/status.h"
 #include "absl/time/time.h"
-#include "replica/subscription.h"
+#include "replica/protocol/subscription.h"
 #include "src/c/call.h"
 #include "src/client/handles.h"
 

@@ -14,7 +14,7 @@
 #include "absl/time/time.h"
 #include "src/c/database.h"
 #include "src/c/edge_worker.h"
-#include "src/client/queries.h"
+#include "src/client/operations/queries.h"
 
 namespace dovetail::c_interface {
 

@@ -5,8 +5,8 @@
 #include "crdt/check.h"
 #include "src/c/operations.h"
 #include "src/c/options.h"
-#include "src/client/handle_calls.h"
 #include "src/client/json_draft.h"
+#include "src/client/operations/handle_calls.h"
 #include "src/edge/c/conversions.h"
 
 namespace dovetail::c_interface {

@@ -11,11 +11,11 @@
 #include "net/new_position.h"
 #include "src/c/edge_reports.h"
 #include "src/c/options.h"
-#include "src/client/answers.h"
 #include "src/client/json_draft.h"
-#include "src/client/list_insert.h"
-#include "src/client/queries.h"
-#include "src/client/whole_read.h"
+#include "src/client/operations/answers.h"
+#include "src/client/operations/list_insert.h"
+#include "src/client/operations/queries.h"
+#include "src/client/operations/whole_read.h"
 #include "src/edge/c/conversions.h"
 
 namespace dovetail::c_interface {

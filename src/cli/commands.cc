@@ -15,9 +15,9 @@
 #include "net/io/terminal_text.h"
 #include "replica/hash.h"
 #include "src/cli/forms.h"
-#include "src/client/awaited.h"
-#include "src/client/list_insert.h"
-#include "src/client/whole_read.h"
+#include "src/client/connection/awaited.h"
+#include "src/client/operations/list_insert.h"
+#include "src/client/operations/whole_read.h"
 
 namespace dovetail::cli {
 namespace {

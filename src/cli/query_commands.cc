@@ -18,8 +18,8 @@
 #include "src/cli/guard.h"
 #include "src/cli/omissions.h"
 #include "src/cli/progress.h"
-#include "src/client/queries.h"
-#include "src/client/steady_clock.h"
+#include "src/client/connection/steady_clock.h"
+#include "src/client/operations/queries.h"
 
 namespace dovetail::cli {
 namespace {

@@ -12,7 +12,7 @@
 #include "crdt/json/value.h"
 #include "crdt/text.h"
 #include "replica/cluster/schema_table.h"
-#include "replica/schema_patterns.h"
+#include "replica/schema/schema_patterns.h"
 #include "src/cli/bulk/schema_scan.h"
 #include "src/cli/forms.h"
 #include "src/cli/guard.h"

@@ -12,7 +12,7 @@
 #include "absl/strings/ascii.h"
 #include "crdt/check.h"
 #include "src/cli/guard.h"
-#include "src/client/change_reader.h"
+#include "src/client/changes/change_reader.h"
 #include "src/files/files.h"
 #include "src/forms/events.h"
 

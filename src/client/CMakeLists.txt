@@ -4,27 +4,27 @@ add_library(dovetail_client STATIC
   ${edge_core_client}
   causal_session.cc
   client.cc
-  client_impl.cc
-  failover.cc
-  handle_calls.cc
   handles.cc
   json.cc
-  live_runner.cc
-  movable_reads.cc
   once_session.cc
-  once_submitter.cc
-  cluster_time.cc
-  retry_barrier.cc
-  router.cc
-  routes.cc
-  slow_nodes.cc
-  socket_platform.cc
   watch.cc
+  changes/live_runner.cc
+  connection/socket_platform.cc
+  dispatch/client_impl.cc
+  operations/handle_calls.cc
+  routing/failover.cc
+  routing/movable_reads.cc
+  routing/retry_barrier.cc
+  routing/router.cc
+  routing/routes.cc
+  routing/slow_nodes.cc
+  sessions/cluster_time.cc
+  sessions/once_submitter.cc
 )
 # Optional, so that programs without documents need no further package.
 find_package(nlohmann_json QUIET)
 if(nlohmann_json_FOUND)
-  target_sources(dovetail_client PRIVATE document.cc document_json.cc)
+  target_sources(dovetail_client PRIVATE document.cc operations/document_json.cc)
   target_link_libraries(dovetail_client
     PRIVATE $<BUILD_INTERFACE:nlohmann_json::nlohmann_json>)
 else()

@@ -10,13 +10,13 @@
 
 #include "absl/strings/str_cat.h"
 #include "crdt/check.h"
+#include "replica/causality/seal.h"
+#include "replica/causality/session_token.h"
 #include "replica/cluster/ring.h"
 #include "replica/hash.h"
-#include "replica/seal.h"
-#include "replica/session_token.h"
-#include "src/client/answers.h"
-#include "src/client/queries.h"
-#include "src/client/saved_session.h"
+#include "src/client/operations/answers.h"
+#include "src/client/operations/queries.h"
+#include "src/client/sessions/saved_session.h"
 
 namespace dovetail {
 namespace {

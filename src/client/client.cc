@@ -7,10 +7,10 @@
 #include "absl/strings/str_cat.h"
 #include "net/io/endpoint.h"
 #include "net/wire/dovetail.capnp.h"
-#include "src/client/answers.h"
-#include "src/client/client_impl.h"
-#include "src/client/live_runner.h"
-#include "src/client/queries.h"
+#include "src/client/changes/live_runner.h"
+#include "src/client/dispatch/client_impl.h"
+#include "src/client/operations/answers.h"
+#include "src/client/operations/queries.h"
 
 namespace dovetail {
 namespace {

@@ -9,11 +9,11 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "crdt/check.h"
-#include "src/client/answers.h"
-#include "src/client/awaited.h"
-#include "src/client/document_json.h"
-#include "src/client/handle_calls.h"
-#include "src/client/whole_read.h"
+#include "src/client/connection/awaited.h"
+#include "src/client/operations/answers.h"
+#include "src/client/operations/document_json.h"
+#include "src/client/operations/handle_calls.h"
+#include "src/client/operations/whole_read.h"
 
 namespace dovetail {
 namespace {

@@ -6,12 +6,12 @@
 
 #include "crdt/types/score.h"
 #include "net/new_position.h"
-#include "src/client/answers.h"
-#include "src/client/awaited.h"
-#include "src/client/handle_calls.h"
+#include "src/client/connection/awaited.h"
 #include "src/client/json.h"
-#include "src/client/list_insert.h"
-#include "src/client/queries.h"
+#include "src/client/operations/answers.h"
+#include "src/client/operations/handle_calls.h"
+#include "src/client/operations/list_insert.h"
+#include "src/client/operations/queries.h"
 
 namespace dovetail {
 namespace {

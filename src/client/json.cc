@@ -6,7 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "crdt/check.h"
 #include "net/new_position.h"
-#include "src/client/handle_calls.h"
+#include "src/client/operations/handle_calls.h"
 
 namespace dovetail {
 namespace {

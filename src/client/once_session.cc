@@ -2,8 +2,8 @@
 
 #include <utility>
 
-#include "src/client/answers.h"
-#include "src/client/once_submitter.h"
+#include "src/client/operations/answers.h"
+#include "src/client/sessions/once_submitter.h"
 
 namespace dovetail {
 namespace {

@@ -3,8 +3,8 @@
 #include <utility>
 
 #include "crdt/check.h"
-#include "src/client/live_runner.h"
-#include "src/client/watch_runner.h"
+#include "src/client/changes/live_runner.h"
+#include "src/client/changes/watch_runner.h"
 
 namespace dovetail {
 namespace internal {

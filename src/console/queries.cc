@@ -11,8 +11,8 @@
 #include "absl/strings/str_split.h"
 #include "crdt/check.h"
 #include "crdt/text.h"
+#include "replica/protocol/subscription.h"
 #include "replica/query/matcher.h"
-#include "replica/subscription.h"
 
 namespace dovetail::console {
 namespace {

@@ -15,8 +15,8 @@
 #include "crdt/json/value.h"
 #include "crdt/text.h"
 #include "net/io/steady_now.h"
-#include "src/client/answers.h"
-#include "src/client/queries.h"
+#include "src/client/operations/answers.h"
+#include "src/client/operations/queries.h"
 #include "src/console/health.h"
 #include "src/console/phrases.h"
 

@@ -11,7 +11,7 @@
 #include "crdt/text.h"
 #include "replica/cluster/placement_of.h"
 #include "replica/commands/lease_quorum.h"
-#include "replica/placement.h"
+#include "replica/ownership/placement.h"
 #include "src/console/phrases.h"
 
 namespace dovetail::console {

@@ -5,8 +5,8 @@
 
 #include "crdt/check.h"
 #include "net/new_position.h"
-#include "src/client/answers.h"
-#include "src/client/saved_session.h"
+#include "src/client/operations/answers.h"
+#include "src/client/sessions/saved_session.h"
 #include "src/edge/core/edge_status.h"
 #include "src/edge/core/pending_lists.h"
 #include "src/edge/core/sessions.h"

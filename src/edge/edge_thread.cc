@@ -7,7 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "crdt/check.h"
 #include "net/io/steady_now.h"
-#include "src/client/socket_platform.h"
+#include "src/client/connection/socket_platform.h"
 #include "src/edge/directory.h"
 
 namespace dovetail::internal {

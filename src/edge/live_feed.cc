@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "crdt/check.h"
-#include "src/client/live_runner.h"
+#include "src/client/changes/live_runner.h"
 
 namespace dovetail::internal {
 namespace {

@@ -10,7 +10,7 @@
 
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
-#include "replica/subscription.h"
+#include "replica/protocol/subscription.h"
 #include "src/client/types.h"
 
 namespace dovetail::http {

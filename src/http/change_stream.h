@@ -8,7 +8,7 @@
 #include <string>
 
 #include "net/io/http_message.h"
-#include "src/client/change_reader.h"
+#include "src/client/changes/change_reader.h"
 #include "src/http/call.h"
 #include "src/http/node_platform.h"
 

@@ -7,8 +7,8 @@
 
 #include "net/io/event_loop.h"
 #include "net/rpc/local_client.h"
-#include "src/client/platform.h"
-#include "src/client/turn_caller.h"
+#include "src/client/connection/platform.h"
+#include "src/client/dispatch/turn_caller.h"
 
 namespace dovetail::http {
 

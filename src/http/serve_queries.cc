@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "src/client/queries.h"
+#include "src/client/operations/queries.h"
 #include "src/forms/json_tree.h"
 #include "src/http/problem.h"
 #include "src/http/serve.h"

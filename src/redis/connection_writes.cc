@@ -4,7 +4,7 @@
 #include <span>
 #include <utility>
 
-#include "replica/command_request.h"
+#include "replica/protocol/command_request.h"
 
 namespace dovetail::redis {
 namespace {

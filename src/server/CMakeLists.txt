@@ -1,34 +1,43 @@
 add_library(dovetail_server STATIC
-  adoption.cc
-  advertise.cc
-  bootstrap.cc
-  cgroup.cc
-  cluster_file.cc
-  config.cc
-  config_check.cc
-  cores.cc
-  database_origin.cc
-  identity_watch.cc
-  log_output.cc
-  memory.cc
-  node_console.cc
-  node_file.cc
-  notify.cc
-  ports.cc
-  process.cc
-  removal_watch.cc
-  seed_calls.cc
-  seed_finder.cc
-  settings.cc
-  start.cc
+  data/cluster_file.cc
+  data/database_origin.cc
+  data/node_file.cc
+  data/removal_watch.cc
+  joining/adoption.cc
+  joining/advertise.cc
+  joining/bootstrap.cc
+  joining/seed_calls.cc
+  joining/seed_finder.cc
+  joining/start.cc
+  services/node_console.cc
+  settings/config.cc
+  settings/config_check.cc
+  settings/settings.cc
+  system/cgroup.cc
+  system/cores.cc
+  system/identity_watch.cc
+  system/log_output.cc
+  system/memory.cc
+  system/notify.cc
+  system/ports.cc
+  system/process.cc
 )
 target_link_libraries(dovetail_server
   PUBLIC dovetail_net dovetail_console dovetail_web spdlog::spdlog
   PRIVATE dovetail_files dovetail_flags)
 
 add_executable(dovetaild
-  address_pin.cc backups.cc command_line.cc copied_volume.cc database.cc main.cc
-  redis_service.cc stop_marker.cc storage_service.cc web_service.cc)
+  data/address_pin.cc
+  data/copied_volume.cc
+  data/database.cc
+  data/stop_marker.cc
+  main.cc
+  services/backups.cc
+  services/redis_service.cc
+  services/storage_service.cc
+  services/web_service.cc
+  settings/command_line.cc
+)
 target_link_libraries(dovetaild
   PRIVATE dovetail_backup dovetail_redis dovetail_server dovetail_replica_rocks spdlog::spdlog dovetail_flags)
 target_compile_definitions(dovetaild PRIVATE
@@ -36,7 +45,7 @@ target_compile_definitions(dovetaild PRIVATE
 # The tuned build's RocksDB has hardware checksums already.
 add_library(dovetail_crc32c INTERFACE)
 if(CMAKE_SYSTEM_PROCESSOR STREQUAL x86_64 AND NOT DOVETAIL_ROCKSDB_LIBRARY)
-  target_sources(dovetail_crc32c INTERFACE rocksdb_crc32c.cc)
+  target_sources(dovetail_crc32c INTERFACE data/rocksdb_crc32c.cc)
   target_link_options(dovetail_crc32c INTERFACE
     LINKER:--wrap=_ZN7rocksdb6crc32c6ExtendEjPKcm)
 endif()

@@ -25,7 +25,7 @@
 #include "net/wire/frame.h"
 #include "net/wire/peer_codec.h"
 #include "replica/hash.h"
-#include "replica/schemas.h"
+#include "replica/schema/schemas.h"
 #include "replica/shard/shard.h"
 #include "replica/store/rocks_storage.h"
 #include "src/redis/commands/command_table.h"

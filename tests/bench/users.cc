@@ -18,7 +18,7 @@
 #include "absl/strings/str_format.h"
 #include "crdt/check.h"
 #include "src/ca/token_issuer.h"
-#include "src/client/socket_platform.h"
+#include "src/client/connection/socket_platform.h"
 #include "src/edge/core/edge_core.h"
 #include "src/edge/core/edge_status.h"
 #include "src/edge/random_writer.h"

@@ -1,5 +1,5 @@
 // What the option `ttl` adds to a batch, in C++, C and HTTP alike.
-#include "src/client/answers.h"
+#include "src/client/operations/answers.h"
 
 #include <doctest/doctest.h>
 

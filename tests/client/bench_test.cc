@@ -16,7 +16,7 @@
 #include "src/bench/histogram.h"
 #include "src/bench/runner.h"
 #include "src/bench/workload.h"
-#include "src/client/steady_clock.h"
+#include "src/client/connection/steady_clock.h"
 #include "tests/client/fake_node.h"
 #include "tests/wait.h"
 

@@ -13,8 +13,8 @@
 
 #include "crdt/codec.h"
 #include "net/wire/client_codec.h"
+#include "replica/causality/session_token.h"
 #include "replica/hash.h"
-#include "replica/session_token.h"
 #include "src/client/client.h"
 #include "tests/client/client_equality.h"
 #include "tests/client/fake_node.h"

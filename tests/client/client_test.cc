@@ -12,7 +12,7 @@
 #include <utility>
 #include <vector>
 
-#include "src/client/steady_clock.h"
+#include "src/client/connection/steady_clock.h"
 #include "tests/client/fake_node.h"
 #include "tests/client/submitting.h"
 #include "tests/wait.h"

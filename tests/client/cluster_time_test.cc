@@ -1,4 +1,4 @@
-#include "src/client/cluster_time.h"
+#include "src/client/sessions/cluster_time.h"
 
 #include <doctest/doctest.h>
 

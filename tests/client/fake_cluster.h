@@ -17,7 +17,7 @@
 #include "replica/cluster/ring.h"
 #include "replica/hash.h"
 #include "src/client/client.h"
-#include "src/client/steady_clock.h"
+#include "src/client/connection/steady_clock.h"
 #include "tests/client/fake_node.h"
 #include "tests/client/submitting.h"
 #include "tests/wait.h"

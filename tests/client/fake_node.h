@@ -16,8 +16,8 @@
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "net/client_types.h"
+#include "replica/ownership/ring_stamp.h"
 #include "replica/request.h"
-#include "replica/ring_stamp.h"
 
 namespace dovetail {
 

@@ -11,8 +11,8 @@
 #include "crdt/query.h"
 #include "crdt/session.h"
 #include "crdt/state_view.h"
+#include "replica/causality/seal.h"
 #include "replica/hash.h"
-#include "replica/seal.h"
 
 namespace dovetail {
 namespace {

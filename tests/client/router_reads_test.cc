@@ -1,6 +1,4 @@
 // Majority reads share calls, and a client still reads its own writes.
-#include "src/client/movable_reads.h"
-
 #include <doctest/doctest.h>
 
 #include <cstdint>
@@ -10,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "src/client/routing/movable_reads.h"
 #include "tests/client/fake_cluster.h"
 #include "tests/client/submitting.h"
 

@@ -1,6 +1,6 @@
 // Does the client go straight to owners, and stay right when owners, rings and
 // connections change under it? Against fake nodes that show it a cluster.
-#include "src/client/router.h"
+#include "src/client/routing/router.h"
 
 #include <doctest/doctest.h>
 
@@ -20,8 +20,8 @@
 #include "replica/hash.h"
 #include "src/cli/command_line.h"
 #include "src/client/client.h"
-#include "src/client/routes.h"
-#include "src/client/steady_clock.h"
+#include "src/client/connection/steady_clock.h"
+#include "src/client/routing/routes.h"
 #include "tests/client/fake_cluster.h"
 #include "tests/client/fake_node.h"
 #include "tests/client/submitting.h"

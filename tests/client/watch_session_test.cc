@@ -11,9 +11,9 @@
 
 #include "absl/strings/str_cat.h"
 #include "dovetail/client.h"
+#include "replica/causality/seal.h"
 #include "replica/hash.h"
-#include "replica/seal.h"
-#include "src/client/sealed_view.h"
+#include "src/client/sessions/sealed_view.h"
 #include "tests/net/nodes.h"
 #include "tests/wait.h"
 

@@ -14,7 +14,7 @@
 
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
-#include "replica/fold.h"
+#include "replica/causality/fold.h"
 #include "tests/edge/link.h"
 #include "tests/edge/till.h"
 #include "tests/replica/cluster.h"

@@ -1,4 +1,5 @@
-// Folds (replica/fold.h): nothing is forgotten, and contexts stay small.
+// Folds (replica/causality/fold.h): nothing is forgotten, and contexts stay
+// small.
 #include <doctest/doctest.h>
 
 #include <cstdint>

@@ -1,5 +1,5 @@
 // Under a schema, a coordinator needs the writes that a write builds on.
-#include "replica/schemas.h"
+#include "replica/schema/schemas.h"
 
 #include <doctest/doctest.h>
 

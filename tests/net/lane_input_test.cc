@@ -6,7 +6,7 @@
 #include <string>
 #include <utility>
 
-#include "replica/session_token.h"
+#include "replica/causality/session_token.h"
 
 namespace dovetail::net {
 namespace {

@@ -1,5 +1,5 @@
 // Counting the complete copies of a partition.
-#include "replica/copies.h"
+#include "replica/ownership/copies.h"
 
 #include <doctest/doctest.h>
 

@@ -1,6 +1,6 @@
 // Who may do what: as a value that any two nodes join, and what follows from
 // it.
-#include "replica/rights.h"
+#include "replica/access/rights.h"
 
 #include <doctest/doctest.h>
 

@@ -14,8 +14,8 @@
 #include "crdt/json/schema_check.h"
 #include "crdt/json/tree.h"
 #include "replica/cluster/schema_table.h"
-#include "replica/schema_patterns.h"
-#include "replica/schemas.h"
+#include "replica/schema/schema_patterns.h"
+#include "replica/schema/schemas.h"
 #include "tests/crdt/schema_model.h"
 
 namespace dovetail::replica {

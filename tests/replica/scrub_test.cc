@@ -15,9 +15,9 @@
 #include "absl/strings/str_cat.h"
 #include "replica/hash.h"
 #include "replica/partition/partition.h"
+#include "replica/shard/unlisted_board.h"
 #include "replica/store/keys.h"
 #include "replica/store/storage.h"
-#include "replica/unlisted_board.h"
 #include "tests/replica/cluster.h"
 
 namespace dovetail::replica {

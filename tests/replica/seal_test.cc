@@ -1,5 +1,6 @@
-// Sessions in partitions that very many have written to (replica/seal.h).
-#include "replica/seal.h"
+// Sessions in partitions that very many have written to
+// (replica/causality/seal.h).
+#include "replica/causality/seal.h"
 
 #include <doctest/doctest.h>
 
@@ -17,10 +18,10 @@
 #include "absl/time/time.h"
 #include "crdt/dot.h"
 #include "crdt/session.h"
-#include "replica/placement.h"
+#include "replica/causality/session_token.h"
+#include "replica/ownership/placement.h"
 #include "replica/protocol/message.h"
 #include "replica/request.h"
-#include "replica/session_token.h"
 #include "tests/replica/cluster.h"
 #include "tests/replica/counter_stories.h"
 

@@ -9,8 +9,8 @@
 
 #include "crdt/codec.h"
 #include "doctest/doctest.h"
+#include "replica/causality/session_token.h"
 #include "replica/cluster/ring.h"
-#include "replica/session_token.h"
 #include "tests/replica/cluster.h"
 
 namespace dovetail::replica {

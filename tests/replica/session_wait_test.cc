@@ -11,9 +11,9 @@
 
 #include "crdt/delta.h"
 #include "doctest/doctest.h"
+#include "replica/causality/session_token.h"
 #include "replica/partition/partition.h"
 #include "replica/retry_after.h"
-#include "replica/session_token.h"
 #include "tests/replica/cluster.h"
 
 namespace dovetail::replica {

@@ -22,7 +22,7 @@
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "replica/options.h"
-#include "replica/placement.h"
+#include "replica/ownership/placement.h"
 #include "replica/shard/shard.h"
 #include "tests/scenario_runner/network.h"
 #include "tests/sim/disks/disk.h"

@@ -1,4 +1,4 @@
-#include "src/server/config.h"
+#include "src/server/settings/config.h"
 
 #include <doctest/doctest.h>
 
@@ -13,9 +13,9 @@
 #include "crdt/codec.h"
 #include "replica/cluster/ring_plan.h"
 #include "replica/hash.h"
-#include "src/server/cluster_file.h"
-#include "src/server/node_file.h"
-#include "src/server/start.h"
+#include "src/server/data/cluster_file.h"
+#include "src/server/data/node_file.h"
+#include "src/server/joining/start.h"
 
 namespace dovetail::server {
 namespace {

@@ -1,4 +1,4 @@
-#include "src/server/cores.h"
+#include "src/server/system/cores.h"
 
 #include <doctest/doctest.h>
 #include <sched.h>

@@ -8,9 +8,9 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "crdt/check.h"
-#include "src/server/advertise.h"
-#include "src/server/settings.h"
-#include "src/server/start.h"
+#include "src/server/joining/advertise.h"
+#include "src/server/joining/start.h"
+#include "src/server/settings/settings.h"
 
 namespace dovetail::server {
 namespace {

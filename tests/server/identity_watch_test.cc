@@ -1,4 +1,4 @@
-#include "src/server/identity_watch.h"
+#include "src/server/system/identity_watch.h"
 
 #include <doctest/doctest.h>
 

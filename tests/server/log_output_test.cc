@@ -1,4 +1,4 @@
-#include "src/server/log_output.h"
+#include "src/server/system/log_output.h"
 
 #include <doctest/doctest.h>
 #include <fcntl.h>

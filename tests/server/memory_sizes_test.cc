@@ -2,8 +2,8 @@
 
 #include <cstdint>
 
-#include "src/server/config.h"
-#include "src/server/memory.h"
+#include "src/server/settings/config.h"
+#include "src/server/system/memory.h"
 
 namespace dovetail::server {
 namespace {

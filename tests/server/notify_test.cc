@@ -1,4 +1,4 @@
-#include "src/server/notify.h"
+#include "src/server/system/notify.h"
 
 #include <doctest/doctest.h>
 #include <sys/socket.h>

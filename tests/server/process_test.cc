@@ -1,4 +1,4 @@
-#include "src/server/process.h"
+#include "src/server/system/process.h"
 
 #include <doctest/doctest.h>
 #include <sys/stat.h>
@@ -7,7 +7,7 @@
 #include <filesystem>
 #include <string>
 
-#include "src/server/node_file.h"
+#include "src/server/data/node_file.h"
 
 namespace dovetail::server {
 namespace {

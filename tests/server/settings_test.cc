@@ -1,4 +1,4 @@
-#include "src/server/settings.h"
+#include "src/server/settings/settings.h"
 
 #include <doctest/doctest.h>
 

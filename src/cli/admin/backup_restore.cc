@@ -22,8 +22,8 @@
 #include "src/cli/forms.h"
 #include "src/cli/presence.h"
 #include "src/cli/progress.h"
-#include "src/client/session.h"
-#include "src/client/socket_platform.h"
+#include "src/client/connection/session.h"
+#include "src/client/connection/socket_platform.h"
 #include "src/files/files.h"
 
 namespace dovetail::cli {

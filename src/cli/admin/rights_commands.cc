@@ -14,7 +14,7 @@
 #include "absl/strings/strip.h"
 #include "crdt/check.h"
 #include "crdt/text.h"
-#include "replica/rights.h"
+#include "replica/access/rights.h"
 #include "src/cli/forms.h"
 #include "src/cli/guard.h"
 #include "src/client/client.h"

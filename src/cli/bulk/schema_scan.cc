@@ -10,7 +10,7 @@
 #include "crdt/json/mutators.h"
 #include "crdt/json/schema_check.h"
 #include "crdt/text.h"
-#include "replica/schema_patterns.h"
+#include "replica/schema/schema_patterns.h"
 #include "src/cli/bulk/read_ahead.h"
 #include "src/cli/forms.h"
 #include "src/cli/progress.h"

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "replica/schemas.h"
+#include "replica/schema/schemas.h"
 #include "src/cli/commands.h"
 #include "src/client/client.h"
 

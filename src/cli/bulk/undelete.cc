@@ -21,7 +21,7 @@
 #include "replica/hash.h"
 #include "replica/query/cannot_read.h"
 #include "replica/retry_after.h"
-#include "replica/schema_patterns.h"
+#include "replica/schema/schema_patterns.h"
 #include "replica/store/keys.h"
 #include "src/backup/manifest.h"
 #include "src/cli/bulk/schema_scan.h"

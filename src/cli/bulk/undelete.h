@@ -28,7 +28,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "crdt/last_word.h"
-#include "replica/schemas.h"
+#include "replica/schema/schemas.h"
 #include "src/cli/presence.h"
 #include "src/cli/progress.h"
 

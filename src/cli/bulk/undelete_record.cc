@@ -11,8 +11,8 @@
 #include "crdt/types/string_value.h"
 #include "net/maintenance.h"
 #include "replica/cluster/cluster_config.h"
-#include "replica/copies.h"
-#include "replica/undelete_marks.h"
+#include "replica/origin/undelete_marks.h"
+#include "replica/ownership/copies.h"
 #include "src/console/members.h"
 
 namespace dovetail::cli {

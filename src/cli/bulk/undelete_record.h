@@ -1,5 +1,5 @@
-// Leaves the marks of replica/undelete_marks.h in a cluster, before an undelete
-// gives it increments whose original events it lacks.
+// Leaves the marks of replica/origin/undelete_marks.h in a cluster, before an
+// undelete gives it increments whose original events it lacks.
 #ifndef DOVETAIL_SRC_CLI_BULK_UNDELETE_RECORD_H_
 #define DOVETAIL_SRC_CLI_BULK_UNDELETE_RECORD_H_
 

@@ -17,8 +17,8 @@
 #include "src/cli/input.h"
 #include "src/cli/json/records.h"
 #include "src/cli/json/text_input.h"
-#include "src/client/handle_calls.h"
 #include "src/client/json.h"
+#include "src/client/operations/handle_calls.h"
 
 namespace dovetail::cli {
 namespace {

@@ -12,7 +12,7 @@
 #include "src/cli/json/bulk_writes.h"
 #include "src/cli/json/text_input.h"
 #include "src/cli/json/transfer.h"
-#include "src/client/answers.h"
+#include "src/client/operations/answers.h"
 
 namespace dovetail::cli {
 namespace {

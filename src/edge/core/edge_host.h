@@ -9,7 +9,7 @@
 #include "absl/status/status.h"
 #include "net/identity_name.h"
 #include "replica/edge/mirror.h"
-#include "src/client/platform.h"
+#include "src/client/connection/platform.h"
 #include "src/client/types.h"
 
 namespace dovetail::internal {

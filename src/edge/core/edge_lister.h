@@ -4,7 +4,7 @@
 
 #include <vector>
 
-#include "src/client/queries.h"
+#include "src/client/operations/queries.h"
 #include "src/edge/core/edge_state.h"
 
 namespace dovetail::internal {

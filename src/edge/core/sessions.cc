@@ -6,7 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "crdt/check.h"
-#include "src/client/saved_session.h"
+#include "src/client/sessions/saved_session.h"
 
 namespace dovetail::internal {
 

@@ -7,7 +7,7 @@
 
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
-#include "replica/session_token.h"
+#include "replica/causality/session_token.h"
 #include "src/edge/core/edge_state.h"
 
 namespace dovetail::internal {

@@ -5,13 +5,13 @@
 
 # In replica/: what clients share with nodes.
 set(edge_core_requests
-  bucket_properties.cc copies.cc features.cc fold.cc hash.cc maybe.cc
-  offline_info.cc origin.cc regional_gap.cc request.cc retry_after.cc rights.cc
-  schemas.cc seal.cc session_token.cc subscription.cc undelete_marks.cc user_rules.cc
-  follow/follower.cc follow/name_watch.cc
-  protocol/follow_message.cc
-  query/index_definition.cc query/live_result.cc query/matcher.cc
-  query/query_run.cc query/result_set.cc)
+  bucket_properties.cc features.cc hash.cc maybe.cc request.cc retry_after.cc
+  access/rights.cc access/user_rules.cc causality/fold.cc causality/seal.cc
+  causality/session_token.cc follow/follower.cc follow/name_watch.cc
+  origin/origin.cc origin/undelete_marks.cc ownership/copies.cc
+  ownership/regional_gap.cc protocol/follow_message.cc protocol/offline_info.cc
+  protocol/subscription.cc query/index_definition.cc query/live_result.cc
+  query/matcher.cc query/query_run.cc query/result_set.cc schema/schemas.cc)
 
 # In replica/: objects as rows.
 set(edge_core_rows
@@ -36,10 +36,12 @@ set(edge_core_names identity_name.cc io/endpoint.cc tls/session_owner.cc)
 
 # In src/client/.
 set(edge_core_client
-  answers.cc change_reader.cc dispatcher.cc in_flight.cc json_draft.cc
-  list_insert.cc live_refresher.cc login.cc make_lookup.cc packing.cc queries.cc
-  saved_session.cc sealed_view.cc session.cc watch_runner.cc whole_read.cc
-  write_order.cc)
+  json_draft.cc changes/change_reader.cc changes/live_refresher.cc
+  changes/watch_runner.cc connection/login.cc connection/session.cc
+  dispatch/dispatcher.cc dispatch/in_flight.cc dispatch/make_lookup.cc
+  dispatch/packing.cc dispatch/write_order.cc operations/answers.cc
+  operations/list_insert.cc operations/queries.cc operations/whole_read.cc
+  sessions/saved_session.cc sessions/sealed_view.cc)
 
 # In src/c/: the forms of calls, which the module shares with the C library.
 set(edge_core_calls

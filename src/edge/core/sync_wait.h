@@ -11,7 +11,7 @@
 
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
-#include "replica/session_token.h"
+#include "replica/causality/session_token.h"
 #include "src/edge/core/edge_core.h"
 
 namespace dovetail::internal {

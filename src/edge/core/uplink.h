@@ -16,7 +16,7 @@
 #include <string>
 #include <vector>
 
-#include "src/client/session.h"
+#include "src/client/connection/session.h"
 #include "src/edge/core/edge_state.h"
 
 namespace dovetail::internal {

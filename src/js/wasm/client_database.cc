@@ -10,12 +10,12 @@
 #include "absl/strings/str_cat.h"
 #include "crdt/check.h"
 #include "src/c/options.h"
-#include "src/client/answers.h"
-#include "src/client/change_reader.h"
-#include "src/client/make_lookup.h"
-#include "src/client/queries.h"
-#include "src/client/turn_caller.h"
-#include "src/client/watch_runner.h"
+#include "src/client/changes/change_reader.h"
+#include "src/client/changes/watch_runner.h"
+#include "src/client/dispatch/make_lookup.h"
+#include "src/client/dispatch/turn_caller.h"
+#include "src/client/operations/answers.h"
+#include "src/client/operations/queries.h"
 
 namespace dovetail::js {
 namespace {

@@ -5,7 +5,7 @@
 #include <cstdint>
 #include <memory>
 
-#include "src/client/platform.h"
+#include "src/client/connection/platform.h"
 #include "src/js/wasm/database.h"
 #include "src/js/wasm/protocol.h"
 

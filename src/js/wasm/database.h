@@ -7,9 +7,9 @@
 #include <memory>
 
 #include "absl/status/statusor.h"
-#include "replica/subscription.h"
+#include "replica/protocol/subscription.h"
+#include "src/client/changes/live_refresher.h"
 #include "src/client/handles.h"
-#include "src/client/live_refresher.h"
 #include "src/js/wasm/arguments.h"
 
 namespace dovetail::js {

@@ -8,8 +8,8 @@
 #include <optional>
 #include <string>
 
-#include "src/client/login.h"
-#include "src/client/platform.h"
+#include "src/client/connection/login.h"
+#include "src/client/connection/platform.h"
 #include "src/js/wasm/protocol.h"
 #include "src/js/wasm/rpc_connection.h"
 

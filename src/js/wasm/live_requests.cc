@@ -10,7 +10,7 @@
 #include "crdt/json/read.h"
 #include "src/c/operations.h"
 #include "src/c/options.h"
-#include "src/client/answers.h"
+#include "src/client/operations/answers.h"
 #include "src/js/wasm/data_requests.h"
 
 namespace dovetail::js {

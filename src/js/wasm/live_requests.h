@@ -8,7 +8,7 @@
 #include <optional>
 
 #include "absl/time/time.h"
-#include "src/client/live_refresher.h"
+#include "src/client/changes/live_refresher.h"
 #include "src/js/wasm/database.h"
 #include "src/js/wasm/protocol.h"
 

@@ -9,7 +9,7 @@
 
 #include "crdt/check.h"
 #include "net/wire/dovetail.capnp.h"
-#include "src/client/session.h"
+#include "src/client/connection/session.h"
 
 namespace dovetail::js {
 

@@ -12,7 +12,7 @@
 #include <utility>
 
 #include "net/wire/frame.h"
-#include "src/client/platform.h"
+#include "src/client/connection/platform.h"
 
 namespace dovetail::js {
 

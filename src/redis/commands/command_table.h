@@ -11,8 +11,8 @@
 #include "absl/strings/string_view.h"
 #include "absl/types/span.h"
 #include "crdt/command_set.h"
+#include "replica/access/rights.h"
 #include "replica/features.h"
-#include "replica/rights.h"
 
 namespace dovetail::redis {
 

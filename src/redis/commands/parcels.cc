@@ -9,7 +9,7 @@
 #include "crdt/codec.h"
 #include "crdt/limits.h"
 #include "crdt/types/register.h"
-#include "replica/command_request.h"
+#include "replica/protocol/command_request.h"
 #include "src/redis/commands/contents.h"
 #include "src/redis/commands/ordered.h"
 #include "src/redis/commands/tag_beside.h"

@@ -5,8 +5,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "crdt/check.h"
+#include "replica/causality/seal.h"
 #include "replica/hash.h"
-#include "replica/seal.h"
 
 namespace dovetail::sim {
 

@@ -20,8 +20,8 @@
 #include <set>
 #include <string>
 
+#include "replica/causality/session_token.h"
 #include "replica/request.h"
-#include "replica/session_token.h"
 #include "tests/sim/stream.h"
 #include "tests/sim/world/sim_cluster.h"
 

@@ -11,7 +11,7 @@
 
 #include "net/wire/client_codec.h"
 #include "net/wire/dovetail.capnp.h"
-#include "src/client/platform.h"
+#include "src/client/connection/platform.h"
 #include "tests/sim/world/driver.h"
 
 namespace dovetail::sim {

@@ -8,7 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "crdt/check.h"
 #include "crdt/json/mutators.h"
-#include "replica/schemas.h"
+#include "replica/schema/schemas.h"
 #include "tests/crdt/schema_model.h"
 #include "tests/sim/workloads/linked_edge.h"
 

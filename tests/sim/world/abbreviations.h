@@ -1,5 +1,6 @@
-// What the seals (replica/seal.h) and folds (replica/fold.h) of a run stand
-// for, as their makers have told it. The judge sees only plain events.
+// What the seals (replica/causality/seal.h) and folds
+// (replica/causality/fold.h) of a run stand for, as their makers have told it.
+// The judge sees only plain events.
 #ifndef DOVETAIL_TESTS_SIM_WORLD_ABBREVIATIONS_H_
 #define DOVETAIL_TESTS_SIM_WORLD_ABBREVIATIONS_H_
 
@@ -9,9 +10,9 @@
 #include <variant>
 
 #include "crdt/event_set.h"
+#include "replica/causality/seal.h"
 #include "replica/ids.h"
 #include "replica/protocol/message.h"
-#include "replica/seal.h"
 #include "replica/shard/abridger.h"
 
 namespace dovetail::sim {

@@ -16,7 +16,7 @@
 #include "net/wire/peer_codec.h"
 #include "replica/cluster/cluster.h"
 #include "replica/options.h"
-#include "replica/placement.h"
+#include "replica/ownership/placement.h"
 #include "tests/sim/drawing/plan.h"
 #include "tests/sim/hooks.h"
 #include "tests/sim/trace.h"

@@ -19,7 +19,7 @@ namespace dovetail::sim {
 
 class SimCluster;
 
-// What a node stores beside its database, as in src/server/cluster_file.h.
+// What a node stores beside its database, as in src/server/data/cluster_file.h.
 struct NodeFiles {
   uint64_t incarnation = 0;
   replica::ClusterConfig config;

@@ -19,7 +19,7 @@ using replica::NodeId;
 
 namespace {
 
-// Before it asks again whom it is to join (src/server/start.cc).
+// Before it asks again whom it is to join (src/server/joining/start.cc).
 constexpr int64_t kJoinRetryUs = 1'000'000;
 const std::string kBucket = "b";
 

@@ -8,7 +8,7 @@
 
 #include "replica/cluster/cluster.h"
 #include "replica/cluster/cluster_config.h"
-#include "replica/placement.h"
+#include "replica/ownership/placement.h"
 #include "tests/sim/drawing/plan.h"
 
 namespace dovetail::sim {
