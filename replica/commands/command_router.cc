@@ -290,9 +290,10 @@ void CommandRouter::BeforeCommit(OnHomesChanged others) {
   homes_.SendCalls();
 }
 
-void CommandRouter::AfterCommit(Output& output) {
+void CommandRouter::AfterCommit(const std::vector<ClientReply>& written,
+                                Output& output) {
   homes_.OnTurnCommitted();
-  for (CommandRunner::Done& done : runner_.Finish(output)) {
+  for (CommandRunner::Done& done : runner_.Finish(written)) {
     Job& job = jobs_.at(done.id);
     job.own_writes = done.own_writes;
     End(done.id, job, std::move(done.answers), core_.identity.self);

@@ -44,7 +44,7 @@ class CommandRouter final : public ShardPart {
   using OnHomesChanged = absl::FunctionRef<void(const std::set<PartitionId>&)>;
   void BeforeCommit(OnHomesChanged others);
   // Puts what is done into `output`, whether the commit has failed or not.
-  void AfterCommit(Output& output);
+  void AfterCommit(const std::vector<ClientReply>& written, Output& output);
   // For the end of a turn, also of one without inputs.
   bool HasWork() const { return homes_.HasWork() || runner_.HasWork(); }
 

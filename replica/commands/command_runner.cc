@@ -7,6 +7,7 @@
 #include "replica/commands/command_writes.h"
 #include "replica/maybe.h"
 #include "replica/retry_after.h"
+#include "replica/shard/request_owner.h"
 
 namespace dovetail::replica {
 namespace {
@@ -229,7 +230,7 @@ void CommandRunner::WakeParked() {
 }
 
 void CommandRunner::StartStep(uint64_t id, Job& job) {
-  const RequestId write{ShardCore::kWritesOfCommands | next_write_++};
+  const RequestId write = RequestOf(RequestOwner::kCommands, next_write_++);
   WriteRequest step = std::move(job.steps.front());
   job.steps.pop_front();
   step.author = AuthorId::kCommands;
@@ -346,18 +347,16 @@ bool CommandRunner::Conclude(Job& job) {
   return true;
 }
 
-std::vector<CommandRunner::Done> CommandRunner::Finish(Output& output) {
+std::vector<CommandRunner::Done> CommandRunner::Finish(
+    const std::vector<ClientReply>& written) {
   std::vector<Done> done;
   turn_work_ = 0;
   builds_order_ = false;
   if (jobs_.empty()) return done;
   read_in_turn_.clear();
   WakeParked();
-  std::erase_if(output.replies, [this](const ClientReply& reply) {
-    if (!ShardCore::IsWriteOfCommand(reply.id)) return false;
+  for (const ClientReply& reply : written)
     OnWritten(reply.id, reply.body.status());
-    return true;
-  });
   done.reserve(to_look_at_.size());
   for (const uint64_t id : std::exchange(to_look_at_, {})) {
     Job& job = jobs_.at(id);

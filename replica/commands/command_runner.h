@@ -54,9 +54,9 @@ class CommandRunner final : public ShardPart {
     CommandAnswers answers;
     OwnWrites own_writes;
   };
-  // After it: takes the replies to its writes out of `output`, and returns the
+  // After it: takes the replies to its writes, and returns the
   // batches that are done.
-  std::vector<Done> Finish(Output& output);
+  std::vector<Done> Finish(const std::vector<ClientReply>& written);
   bool HasWork() const { return !to_go_on_.empty() || !to_look_at_.empty(); }
   // Whether a command is under way that writes in several turns.
   bool HasLongWrite() const { return !held_.empty(); }

@@ -118,14 +118,9 @@ void ConditionalWrites::LookAt(PartitionId partition) {
   for (HeldBatch& batch : homeless) Route(std::move(batch), partition);
 }
 
-void ConditionalWrites::AfterCommit() {
+void ConditionalWrites::AfterCommit(const std::vector<ClientReply>& written) {
   if (lanes_.empty()) return;
-  std::vector<ClientReply> own;
-  std::erase_if(core_.output.replies, [&own](const ClientReply& reply) {
-    if (ShardCore::IsWriteOfIntent(reply.id)) own.push_back(reply);
-    return ShardCore::IsWriteOfIntent(reply.id);
-  });
-  for (const ClientReply& reply : own) {
+  for (const ClientReply& reply : written) {
     LaneOf(IntentLane::PartitionOfWrite(reply.id))
         .OnIntentWritten(reply.id, reply.body.status());
   }

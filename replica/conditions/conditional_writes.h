@@ -41,7 +41,7 @@ class ConditionalWrites final : public ShardPart {
   // `changed`: as of Homes::TakeChanged.
   void BeforeCommit(const std::set<PartitionId>& changed);
   // Takes the replies to its own writes out of the turn's output.
-  void AfterCommit();
+  void AfterCommit(const std::vector<ClientReply>& written);
   bool HasWork() const { return !due_.empty(); }
   // Whether no batch has come since the last call, and none is left.
   bool IsQuiet() {

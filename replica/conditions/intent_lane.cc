@@ -12,6 +12,7 @@
 #include "replica/conditions/batch_planner.h"
 #include "replica/hash.h"
 #include "replica/maybe.h"
+#include "replica/shard/request_owner.h"
 
 namespace dovetail::replica {
 namespace {
@@ -176,9 +177,9 @@ absl::Status IntentLane::Propose(crdt::EventSet events) {
   options.write = Level::Quorum();
   options.quorums = Quorums::kStrict;
   options.timeout = core_.options.request_timeout_default;
-  intent_write_ = RequestId{ShardCore::kWritesOfIntents |
+  intent_write_ = RequestOf(RequestOwner::kIntents,
                             uint64_t{Index(partition_)} << 32 |
-                            static_cast<uint32_t>(ballot_.sequence)};
+                                static_cast<uint32_t>(ballot_.sequence));
   const crdt::Dot before = partition().last_minted();
   setup_.writes.Start(*intent_write_, options, partition_,
                       {{WriteOfIntent(record_, {ballot_, events, deltas_},
@@ -220,9 +221,10 @@ absl::Status IntentLane::Apply() {
       continue;
     }
     DOVETAIL_RETURN_IF_ERROR(applied.status());
-    DOVETAIL_TELL("write: ran", ShardCore::kWritesOfIntents, Index(partition_),
-                  crdt::ActorBits(delta.events.actor), delta.events.first,
-                  delta.events.count,
+    DOVETAIL_TELL("write: ran",
+                  static_cast<uint64_t>(RequestOf(RequestOwner::kIntents, 0)),
+                  Index(partition_), crdt::ActorBits(delta.events.actor),
+                  delta.events.first, delta.events.count,
                   *applied == ApplyOutcome::kDuplicate ? 1u : 0u);
     events.InsertRun(delta.events);
     if (batch != planned_.end()) {

@@ -6,6 +6,7 @@
 #include "crdt/check.h"
 #include "crdt/expiry.h"
 #include "crdt/hooks.h"
+#include "replica/shard/request_owner.h"
 #include "replica/store/keys.h"
 
 namespace dovetail::replica {
@@ -199,7 +200,8 @@ absl::Status Reaper::AskIfDue(Partition& partition, const std::string& key,
                                   core_.ExpiryClockOf(partition.id())));
       if (awaits) return absl::OkStatus();
       busy_[entry->object] = {here.times, std::move(backlog)};
-      ask_(partition.id(), entry->object, now);
+      ask_(Open({partition.id(), entry->object}), partition.id(), entry->object,
+           now);
       return absl::OkStatus();
     }
     DOVETAIL_MARK("reaper: an entry that outlived its object");
@@ -212,7 +214,29 @@ void Reaper::OnTurnFailed(const FailedTurn& /*why*/) {
   for (auto& [id, pass] : passes_) pass.earliest_ms = 0;
 }
 
-void Reaper::OnAnswer(const ShardCore::Reaped& answer, Now now) {
+RequestId Reaper::Open(Request request) {
+  const RequestId id = RequestOf(RequestOwner::kReaper, next_request_++);
+  open_.emplace(id, std::move(request));
+  return id;
+}
+
+void Reaper::OnReplies(const std::vector<ClientReply>& replies) {
+  for (const ClientReply& reply : replies) {
+    auto found = open_.extract(reply.id);
+    if (!found) continue;
+    Request& request = found.mapped();
+    if (request.removes) {
+      busy_.erase(request.object);
+      continue;
+    }
+    Answer answer{request.partition, std::move(request.object), std::nullopt};
+    if (reply.body.ok())
+      answer.expires_ms = std::get<ReadReply>(*reply.body).result.expires_ms;
+    answers_.push_back(std::move(answer));
+  }
+}
+
+void Reaper::OnAnswer(const Answer& answer, Now now) {
   DOVETAIL_CHECK(busy_.contains(answer.object));
   const Question asked = busy_.extract(answer.object).mapped();
   Partition& partition = core_.Get(answer.partition);
@@ -244,28 +268,19 @@ void Reaper::OnAnswer(const ShardCore::Reaped& answer, Now now) {
     if (here->visible > 0) crdt::MakeAbsolute(removal, now.wall_ms);
   }
   busy_.emplace(answer.object, asked);
-  const RequestId id{++next_request_};
-  removing_.emplace(id, answer.object);
+  const RequestId id = Open({answer.partition, answer.object, true});
   remove_(id, answer.partition, std::move(removal), now);
 }
 
 void Reaper::OnTimers(Now now) {
-  for (const ShardCore::Reaped& answer : std::exchange(core_.reaped, {})) {
+  for (const Answer& answer : std::exchange(answers_, {}))
     OnAnswer(answer, now);
-  }
-  for (const RequestId id : std::exchange(core_.own_done, {})) {
-    const auto it = removing_.find(id);
-    if (it == removing_.end()) continue;
-    busy_.erase(it->second);
-    removing_.erase(it);
-  }
   if (!queue_.empty() && now.steady >= next_turn_) Refill(now);
   while (CanRead()) ReadNext();
 }
 
 absl::Duration Reaper::next_deadline() const {
-  if (!core_.reaped.empty() || !core_.own_done.empty() || CanRead())
-    return absl::ZeroDuration();
+  if (!answers_.empty() || CanRead()) return absl::ZeroDuration();
   return queue_.empty() ? absl::InfiniteDuration() : next_turn_;
 }
 

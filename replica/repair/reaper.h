@@ -50,10 +50,10 @@ namespace dovetail::replica {
 
 class Reaper final : public ShardPart {
  public:
-  // Puts a read for the reaper (ReadCoordinator::ForReaper), which ends in
-  // ShardCore::reaped.
-  using Ask = std::function<void(PartitionId, const crdt::ObjectId&, Now)>;
-  // Starts a write, which ends in ShardCore::own_done.
+  // These start a read (ReadCoordinator::ForReaper) and a write, which end in
+  // OnReplies.
+  using Ask =
+      std::function<void(RequestId, PartitionId, const crdt::ObjectId&, Now)>;
   using Remove =
       std::function<void(RequestId, PartitionId, crdt::Operation, Now)>;
   using Backlog = std::function<crdt::EventSet(PartitionId)>;  // Sync::Backlog
@@ -64,6 +64,7 @@ class Reaper final : public ShardPart {
         remove_(std::move(remove)),
         backlog_(std::move(backlog)) {}
 
+  void OnReplies(const std::vector<ClientReply>& replies);
   void Round(Now now) override;
   void OnTimers(Now now) override;
   absl::Duration next_deadline() const override;
@@ -84,6 +85,16 @@ class Reaper final : public ShardPart {
   struct Question {
     crdt::ExpiryTimes times;
     std::shared_ptr<const crdt::EventSet> backlog;
+  };
+  struct Request {
+    PartitionId partition{};
+    crdt::ObjectId object;
+    bool removes = false;
+  };
+  struct Answer {
+    PartitionId partition{};
+    crdt::ObjectId object;
+    std::optional<uint64_t> expires_ms;  // nullopt: they have not agreed
   };
   struct Entries {
     std::vector<std::string> due;  // keys
@@ -107,7 +118,8 @@ class Reaper final : public ShardPart {
                  Now now);
   absl::Status AskIfDue(Partition& partition, const std::string& key,
                         std::shared_ptr<const crdt::EventSet> backlog, Now now);
-  void OnAnswer(const ShardCore::Reaped& answer, Now now);
+  RequestId Open(Request request);
+  void OnAnswer(const Answer& answer, Now now);
   // Until when what expires may be removed now; 0: nothing.
   uint64_t UntilMs(PartitionId partition, Now now) const;
 
@@ -119,8 +131,10 @@ class Reaper final : public ShardPart {
   std::deque<PartitionId> queue_;  // running, and not being read
   // Asked about, or being removed.
   std::map<crdt::ObjectId, Question> busy_;
-  std::map<RequestId, crdt::ObjectId> removing_;
-  uint64_t next_request_ = ShardCore::kOwnRequests;
+  std::map<RequestId, Request> open_;
+  // They wait for a turn in which it may write.
+  std::vector<Answer> answers_;
+  uint64_t next_request_ = 1;
   size_t left_ = 0;  // objects that this round may still look at
   absl::Duration next_turn_ = absl::InfiniteDuration();
   size_t budget_ = 0;   // until the next turn

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "crdt/hooks.h"
+#include "replica/shard/request_owner.h"
 
 namespace dovetail::replica {
 namespace {
@@ -182,9 +183,10 @@ void Retirer::Publish(const Partition& partition,
   const PartitionId id = partition.id();
   core_.touched.push_back(id);
   ++core_.stats.deltas_applied;
-  DOVETAIL_TELL("write: ran", ShardCore::kOwnRequests, Index(id),
-                crdt::ActorBits(minted.events.actor), minted.events.first,
-                minted.events.count, 0);
+  DOVETAIL_TELL("write: ran",
+                static_cast<uint64_t>(RequestOf(RequestOwner::kReaper, 0)),
+                Index(id), crdt::ActorBits(minted.events.actor),
+                minted.events.first, minted.events.count, 0);
   // Whoever misses it gets it by the next sync.
   for (const NodeId owner : core_.OwnersAndBefore(id)) {
     if (!core_.IsUp(owner)) continue;

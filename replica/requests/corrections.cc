@@ -4,6 +4,7 @@
 
 #include "crdt/check.h"
 #include "crdt/hooks.h"
+#include "replica/shard/request_owner.h"
 #include "replica/shard/shard_core.h"
 
 namespace dovetail::replica {
@@ -47,9 +48,10 @@ absl::StatusOr<std::optional<MutateOutcome>> Corrections::RemoveExpired(
 }
 
 void Corrections::Add(MutateOutcome::Minted minted) {
-  DOVETAIL_TELL("write: ran", ShardCore::kOwnRequests, Index(partition_.id()),
-                crdt::ActorBits(minted.events.actor), minted.events.first,
-                minted.events.count, 0);
+  DOVETAIL_TELL("write: ran",
+                static_cast<uint64_t>(RequestOf(RequestOwner::kReaper, 0)),
+                Index(partition_.id()), crdt::ActorBits(minted.events.actor),
+                minted.events.first, minted.events.count, 0);
   deltas_.push_back(std::move(minted.delta));
 }
 

@@ -9,6 +9,7 @@
 #include "replica/partition/default_ttl.h"
 #include "replica/partition/write_times.h"
 #include "replica/requests/bucket_defaults.h"
+#include "replica/shard/request_owner.h"
 
 namespace dovetail::replica {
 
@@ -59,7 +60,7 @@ IfExpired WithoutMajority(const ShardCore& core, const WriteRequest& write,
 absl::Status PrepareExpiry(Partition& partition, RequestId id,
                            std::vector<crdt::Operation>& operations,
                            ExpiryClock& clock) {
-  if (ShardCore::IsOwnRequest(id)) {  // the reaper's
+  if (OwnerOf(id) == RequestOwner::kReaper) {
     clock.only_expired = operations.front().verb == crdt::Verb::kDelete;
     if (!clock.only_expired) clock = {};
     return absl::OkStatus();

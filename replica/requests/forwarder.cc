@@ -11,12 +11,10 @@
 #include "replica/hash.h"
 #include "replica/maybe.h"
 #include "replica/requests/replica_set.h"
+#include "replica/shard/request_owner.h"
 
 namespace dovetail::replica {
 namespace {
-
-// Hosts count their requests from below.
-constexpr uint64_t kForwardedBit = uint64_t{1} << 63;
 
 // Of a request: well above what an owner takes that asks others in turn.
 constexpr absl::Duration kForwardAgainAfter = absl::Milliseconds(200);
@@ -104,7 +102,7 @@ std::optional<NodeId> Forwarder::OwnerOfSession(PartitionId partition,
 }
 
 bool Forwarder::Start(ClientRequest& request, PartitionId partition, Now now) {
-  DOVETAIL_CHECK((static_cast<uint64_t>(request.id) & kForwardedBit) == 0 ||
+  DOVETAIL_CHECK(OwnerOf(request.id) == RequestOwner::kClient ||
                  request.options.forwarded);
   const bool mine = core_.IsOwner(partition);
   const bool complete =
@@ -236,7 +234,7 @@ std::optional<ClientRequest> Forwarder::OnForward(NodeId from,
   if (taken.Contains(number)) return std::nullopt;
   taken.Insert(number);
   ClientRequest request;
-  request.id = RequestId{kForwardedBit | next_id_++};
+  request.id = RequestOf(RequestOwner::kPeer, next_id_++);
   request.options = forward.options;
   request.options.forwarded = true;
   DOVETAIL_TELL("forward: taken", static_cast<uint64_t>(request.id),
@@ -251,34 +249,28 @@ std::optional<ClientRequest> Forwarder::OnForward(NodeId from,
   return request;
 }
 
-void Forwarder::Divert(Output& output) {
-  const auto first = std::stable_partition(
-      output.replies.begin(), output.replies.end(),
-      [](const ClientReply& reply) {
-        return (static_cast<uint64_t>(reply.id) & kForwardedBit) == 0;
-      });
-  for (auto reply = first; reply != output.replies.end(); ++reply) {
-    const auto origin = origins_.find(reply->id);
+void Forwarder::OnReplies(std::vector<ClientReply> replies) {
+  for (ClientReply& reply : replies) {
+    const auto origin = origins_.find(reply.id);
     if (origin == origins_.end()) continue;
     Forwarded forwarded;
     forwarded.ticket = origin->second.ticket;
-    if (!reply->body.ok()) {
-      absl::Status error = reply->body.status();
+    if (!reply.body.ok()) {
+      absl::Status error = reply.body.status();
       if (crdt::IsConditionFailed(error) &&
           !core_.Supports(origin->second.node, Feature::kConditionIndexes))
         error = crdt::MarkConditionFailed(std::move(error), std::nullopt);
       forwarded.reply = std::move(error);
-    } else if (auto* write = std::get_if<WriteReply>(&*reply->body)) {
+    } else if (auto* write = std::get_if<WriteReply>(&*reply.body)) {
       forwarded.reply = std::move(*write);
     } else {
-      forwarded.reply = std::get<ReadReply>(*std::move(reply->body));
+      forwarded.reply = std::get<ReadReply>(*std::move(reply.body));
     }
-    output.messages.push_back(
+    core_.output.messages.push_back(
         {origin->second.node,
          Message{origin->second.partition, std::move(forwarded)}});
     origins_.erase(origin);
   }
-  output.replies.erase(first, output.replies.end());
 }
 
 void Forwarder::OnForwarded(NodeId from, PartitionId partition,

@@ -6,7 +6,7 @@
 //   Start        send the request to the owner that is preferred of those that
 //                can be reached; none: the node stands in (it coordinates)
 //   OnForward    at the owner: take it like a client's, under an id of its own
-//   Divert       at the end of the owner's turn: the reply goes back as a
+//   OnReplies    at the end of the owner's turn: the reply goes back as a
 //                message, not to a client
 //   OnForwarded  pass the reply on
 //   OnPeerDown   a read goes to another owner, or is coordinated here. A write
@@ -62,7 +62,7 @@ class Forwarder final : public ShardPart {
   void OnPeerDown(NodeId peer, Now now) override;
   void OnTimers(Now now) override;
   // Turns the replies to other nodes' requests into messages.
-  void Divert(Output& output);
+  void OnReplies(std::vector<ClientReply> replies);
 
   absl::Duration next_deadline() const override { return alarms_.next(); }
   size_t in_flight() const override { return jobs_.size(); }

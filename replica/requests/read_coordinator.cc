@@ -37,15 +37,11 @@ bool IsDear(const LeafPage& page) {
 
 void ReadCoordinator::Tell(const Asker& asker,
                            absl::StatusOr<ReadReply> reply) {
-  if (const auto* client = std::get_if<RequestId>(&asker)) {
-    if (!reply.ok()) return core_.Reply(*client, reply.status());
-    return core_.Reply(*client, *std::move(reply));
-  }
-  if (const auto* reaper = std::get_if<ForReaper>(&asker)) {
-    core_.reaped.push_back(
-        {reaper->partition, reaper->object,
-         reply.ok() ? std::optional(reply->result.expires_ms) : std::nullopt});
-    return;
+  const auto* const reaper = std::get_if<ForReaper>(&asker);
+  if (const auto* id =
+          reaper != nullptr ? &reaper->id : std::get_if<RequestId>(&asker)) {
+    if (!reply.ok()) return core_.Reply(*id, reply.status());
+    return core_.Reply(*id, *std::move(reply));
   }
   if (const auto* removal = std::get_if<ForRemoval>(&asker)) {
     absl::StatusOr<crdt::EventSet> missing = crdt::EventSet();

@@ -95,8 +95,7 @@ class ReadCoordinator final : public ShardPart {
   };
   // Or the reaper: when it expires, if all who answer hold the same of it.
   struct ForReaper {
-    PartitionId partition{};
-    crdt::ObjectId object;
+    RequestId id{};
   };
   // Or a removal (removal_wait.h): which events of the replicas that answer may
   // have written what it removes, and are missing here.

@@ -10,6 +10,7 @@
 #include "replica/requests/expiry_check.h"
 #include "replica/requests/offline_write.h"
 #include "replica/requests/removal_wait.h"
+#include "replica/shard/request_owner.h"
 #include "replica/store/removals.h"
 
 namespace dovetail::replica {
@@ -517,7 +518,7 @@ void WriteCoordinator::ContinueOne(Now now) {
     }
     went_on = true;
     // A Redis client has no timeout, and waits while there is progress.
-    if (ShardCore::IsWriteOfCommand(id)) {
+    if (OwnerOf(id) == RequestOwner::kCommands) {
       Patience& patience = job->second.patience;
       alarms_.Clear(id, patience);
       patience.deadline = now.steady + job->second.options.timeout;

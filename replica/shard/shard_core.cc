@@ -11,7 +11,6 @@ namespace dovetail::replica {
 
 void ShardCore::Reply(RequestId id, absl::Status error) {
   constexpr absl::Duration kFirst = absl::Seconds(1);
-  if (IsOwnRequest(id)) return own_done.push_back(id);
   if (steady - opened < kFirst && absl::IsUnavailable(error) &&
       !MayHaveTakenEffect(error) && !RetryAfterOf(error)) {
     error = WithRetryAfter(std::move(error), absl::Milliseconds(100));

@@ -276,33 +276,6 @@ struct ShardCore {
   // more room.
   bool AnotherHasMoreRoom(NodeId node, PartitionId partition) const;
 
-  // Requests that the shard makes itself (reaper.h) have ids that no driver
-  // gives, nor the forwarder, whose top bits are 10; no reply to them leaves.
-  // Those that have come to their end.
-  static constexpr uint64_t kOwnRequests = uint64_t{3} << 62;
-  static bool IsOwnRequest(RequestId id) {
-    return static_cast<uint64_t>(id) >= kOwnRequests;
-  }
-  std::vector<RequestId> own_done;
-  // The writes of commands have ids with 101 at the top. Their replies are
-  // taken out of the output (commands/command_runner.h).
-  static constexpr uint64_t kWritesOfCommands = uint64_t{5} << 61;
-  static bool IsWriteOfCommand(RequestId id) {
-    return static_cast<uint64_t>(id) >> 61 == kWritesOfCommands >> 61;
-  }
-  // Likewise 1001 for intents (conditions/intent_lane.h).
-  static constexpr uint64_t kWritesOfIntents = uint64_t{9} << 60;
-  static bool IsWriteOfIntent(RequestId id) {
-    return static_cast<uint64_t>(id) >> 60 == kWritesOfIntents >> 60;
-  }
-  // What came of reads that asked whether an object may be removed.
-  struct Reaped {
-    PartitionId partition{};
-    crdt::ObjectId object;
-    std::optional<uint64_t> expires_ms;  // nullopt: they have not agreed
-  };
-  std::vector<Reaped> reaped;
-
   // Partitions that this turn changed, each at least once.
   std::vector<PartitionId> touched;
 
@@ -339,7 +312,6 @@ struct ShardCore {
   void Reply(RequestId id, absl::Status error);
   template <class Body>
   void Reply(RequestId id, Body body) {
-    if (IsOwnRequest(id)) return own_done.push_back(id);
     output.replies.push_back(
         {id, std::variant<WriteReply, ReadReply, ListReply>(std::move(body))});
   }

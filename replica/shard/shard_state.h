@@ -93,12 +93,9 @@ struct Shard::State {
         hints(core, sync),
         scrub(core),
         lost_tables(core, index_rebuild),
-        reaper(
-            core,
-            [this](PartitionId partition, const crdt::ObjectId& object,
-                   Now now) { AskWhenExpires(partition, object, now); },
-            std::bind_front(&State::RemoveExpired, this),
-            std::bind_front(&Sync::Backlog, &sync)),
+        reaper(core, std::bind_front(&State::AskWhenExpires, this),
+               std::bind_front(&State::RemoveExpired, this),
+               std::bind_front(&Sync::Backlog, &sync)),
         retirer(core),
         follows(core,
                 [this](NodeId peer, PartitionId partition) {
@@ -157,8 +154,8 @@ struct Shard::State {
   }
 
   // --- What has expired (reaper.h) ---
-  void AskWhenExpires(PartitionId partition, const crdt::ObjectId& object,
-                      Now now);
+  void AskWhenExpires(RequestId id, PartitionId partition,
+                      const crdt::ObjectId& object, Now now);
   void RemoveExpired(RequestId id, PartitionId partition,
                      crdt::Operation removal, Now now);
 
@@ -171,6 +168,7 @@ struct Shard::State {
 
   // --- The turn ---
   void OnTurnCommitted(bool synced, Now now);
+  void DeliverInternalReplies();
   void FailTurn(const absl::Status& why);
   // Of a failed turn's output: what is true without its commit stays, what
   // somebody waits for becomes an error, the rest is lost.

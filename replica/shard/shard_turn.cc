@@ -7,6 +7,7 @@
 #include "crdt/codec.h"
 #include "crdt/hooks.h"
 #include "crdt/limits.h"
+#include "replica/shard/request_owner.h"
 #include "replica/shard/shard_state.h"
 #include "replica/store/keys.h"
 
@@ -71,9 +72,7 @@ Output Shard::EndTurn(Now now) {
   s.applied_in_turn.clear();
   core.stats.cache_hits = core.rows.hits();
   core.stats.cache_misses = core.rows.misses();
-  if (core.output.fatal.ok()) s.commands.AfterCommit(core.output);
-  if (core.output.fatal.ok()) s.conditions.AfterCommit();
-  s.forwards.Divert(core.output);
+  s.DeliverInternalReplies();
   Output out = std::exchange(core.output, {});
   // They are dear to move, and the next turn with any is mostly like this one.
   if (out.replies.empty()) core.output.replies.swap(out.replies);
@@ -81,6 +80,17 @@ Output Shard::EndTurn(Now now) {
   s.write_time_filter.Apply(out.messages);
   s.abridger.Abridge(out.messages);
   return out;
+}
+
+void Shard::State::DeliverInternalReplies() {
+  InternalReplies replies(core.output.replies);
+  if (core.output.fatal.ok()) {
+    commands.AfterCommit(replies.Take(RequestOwner::kCommands), core.output);
+    conditions.AfterCommit(replies.Take(RequestOwner::kIntents));
+    reaper.OnReplies(replies.Take(RequestOwner::kReaper));
+  }
+  // Last: the others may have completed a request that was forwarded here.
+  forwards.OnReplies(replies.Take(RequestOwner::kPeer));
 }
 
 void Shard::Recycle(std::vector<Envelope> sent) {
@@ -269,7 +279,7 @@ absl::Duration Shard::next_deadline() const {
   return next;
 }
 
-void Shard::State::AskWhenExpires(PartitionId partition,
+void Shard::State::AskWhenExpires(RequestId id, PartitionId partition,
                                   const crdt::ObjectId& object, Now now) {
   ReadRequest read;
   read.spec.object = object;
@@ -282,7 +292,7 @@ void Shard::State::AskWhenExpires(PartitionId partition,
   }
   options.quorums = Quorums::kStrict;
   options.timeout = core.options.request_timeout_default;
-  reads.Start(ReadCoordinator::ForReaper{partition, object}, options, partition,
+  reads.Start(ReadCoordinator::ForReaper{id}, options, partition,
               std::move(read), now);
 }
 

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "replica/shard/request_owner.h"
 #include "replica/shard/shard_core.h"
 #include "tests/sim/judge/checker.h"
 #include "tests/sim/judge/convert.h"
@@ -74,15 +75,16 @@ void Checker::OnRan(uint32_t node, Shard& shard,
 
 void Checker::RanOne(uint32_t node, uint32_t lane, const Ran& ran,
                      const crdt::EventSet& visible) {
-  if (replica::ShardCore::IsOwnRequest(ran.id)) {
+  const replica::RequestOwner owner = replica::OwnerOf(ran.id);
+  if (owner == replica::RequestOwner::kReaper) {
     if (ran.minted.count > 0) {
       reaped_.push_back({node, ran.partition, visible, ran.minted});
     }
     return;
   }
   bool of_workload = Driver::HasSent(ran.id) ||
-                     replica::ShardCore::IsWriteOfCommand(ran.id) ||
-                     replica::ShardCore::IsWriteOfIntent(ran.id);
+                     owner == replica::RequestOwner::kCommands ||
+                     owner == replica::RequestOwner::kIntents;
   auto its = pending_.find(ran.id);
   const auto& taken = taken_[{node, lane}];
   if (const auto ticket = taken.find(ran.id); ticket != taken.end()) {
