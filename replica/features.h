@@ -46,7 +46,7 @@ enum class Feature : uint8_t {
   kUploadOrder = 25,      // OfflineInfo::predecessors, resent in a Forward
   kWideArea = 26,         // relayed writes and the like: message.h, HomeCall
   kRegionalGaps = 27,     // VotedRing::gaps, Holdings::stranded
-  kJson = 28,             // json; ListRequest::json, FollowQuery::json
+  kJson = 28,             // json; protocol/known_types.h
   kQueries = 29,      // ClusterConfig::indexes; ListRequest::start, end, index
   kConditions = 30,   // conditions in a Forward, and its hops; intent.h
   kUsers = 31,        // rules for user/NAME in ClusterConfig::rights

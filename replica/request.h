@@ -18,6 +18,7 @@
 #include "crdt/session.h"
 #include "replica/causality/session_token.h"
 #include "replica/ids.h"
+#include "replica/protocol/known_types.h"
 #include "replica/protocol/offline_info.h"
 #include "replica/query/index_definition.h"
 
@@ -163,8 +164,7 @@ struct ListRequest {
   // What the client has seen, a token for each partition: the page shows all of
   // it. It adds nothing to the session.
   std::vector<SessionToken> session = {};
-  // False: the client predates that type, and could not decode the page.
-  bool json = true;
+  KnownTypes types = {};  // to the client
   // Only keys in [start, end). An empty end is no bound.
   std::string start = {};
   std::string end = {};
@@ -235,7 +235,7 @@ struct ReadReply {
 struct ListReply {
   std::vector<crdt::ObjectId> objects;
   bool more = false;
-  bool hid_json = false;  // for the log of the node; not sent to the client
+  OmittedType omitted = {};  // not sent to the client
   // Of an IndexScan: the indexed order key of each object, or the progress.
   std::vector<std::string> values = {};
   uint32_t built_percent = 0;

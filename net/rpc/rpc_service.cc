@@ -436,12 +436,13 @@ class Service final : public wire::Dovetail::Server {
         .ignoreResult();
   }
 
-  void LogHiddenJson(absl::string_view bucket) {
+  void LogOmitted(crdt::Type type, absl::string_view bucket) {
+    const char* const name = crdt::TraitsOf(type).name;
     serving_.log.Say(
-        "json", absl::StrCat("omitted the json keys of bucket ", Shown(bucket),
-                             " from a listing for ", Shown(owed_->client),
-                             " at ", owed_->address,
-                             ", which does not know that type; upgrade it"));
+        name, absl::StrCat("omitted the ", name, " keys of bucket ",
+                           Shown(bucket), " from a listing for ",
+                           Shown(owed_->client), " at ", owed_->address,
+                           ", which does not know that type; upgrade it"));
   }
 
   kj::Promise<void> List(ListContext context, const replica::RingStamp& theirs,
@@ -473,7 +474,8 @@ class Service final : public wire::Dovetail::Server {
     replica::ListRequest& request = call.request;
     if (request.limit == 0) request.limit = options.list_objects_default;
     request.limit = std::min(request.limit, options.list_objects_max);
-    std::string bucket = request.json ? "" : request.bucket;
+    std::string bucket =
+        request.types == replica::KnownTypes() ? "" : request.bucket;
     auto allowed = gate_->Pass(std::move(call), known);
     if (!allowed.ok()) {
       EncodeListReply(allowed.status(), context.getResults());
@@ -482,7 +484,7 @@ class Service final : public wire::Dovetail::Server {
     return serving_.calls.List(*std::move(allowed), *source_)
         .then([this, context, theirs, timeout, bucket = std::move(bucket)](
                   absl::StatusOr<replica::ListReply>&& page) mutable {
-          if (page.ok() && page->hid_json) LogHiddenJson(bucket);
+          if (page.ok() && page->omitted) LogOmitted(*page->omitted, bucket);
           EncodeListReply(page, context.getResults());
           TellNewerRing(theirs, context.getResults());
           return Paced(context.getResults(), timeout);
@@ -537,7 +539,7 @@ class Service final : public wire::Dovetail::Server {
     return Guarded([&] {
       const auto bytes = params.getAsk().asChars();
       auto ask = replica::FollowAsk::Decode({bytes.begin(), bytes.size()});
-      if (ask.ok()) ask->json = params.getJson();
+      if (ask.ok()) ask->types.Set(crdt::Type::kJson, params.getJson());
       return ask;
     });
   }

@@ -292,7 +292,7 @@ struct BodyEncoder {
       Encode(*m.request.after, body.getAfter().initSome());
     }
     body.setLimit(m.request.limit);
-    body.setJson(m.request.json);
+    body.setJson(m.request.types.Has(crdt::Type::kJson));
     EncodeListBounds(m.request, body);
     body.setDigestHigh(m.digest.high);
     body.setDigestLow(m.digest.low);
@@ -304,7 +304,7 @@ struct BodyEncoder {
     body.setSame(m.same);
     if (!m.status.ok()) return;
     EncodeRing(m.ring, body);
-    body.setHidJson(m.hid_json);
+    body.setHidJson(m.omitted == crdt::Type::kJson);
     body.setBuiltPercent(static_cast<uint8_t>(m.built_percent));
     const auto fill = [](auto list, const auto& partitions) {
       for (unsigned i = 0; i < list.size(); ++i)
@@ -412,7 +412,7 @@ struct BodyEncoder {
     Encode(m.ticket, body.initTicket());
     body.setFollower(m.follower);
     body.setAsk(AsData(m.ask));
-    body.setJson(m.json);
+    body.setJson(m.types.Has(crdt::Type::kJson));
   }
   void operator()(const replica::FollowQueryAnswer& m) {
     auto body = out.initFollowAnswer();

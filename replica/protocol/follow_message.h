@@ -42,6 +42,7 @@
 #include "crdt/type.h"
 #include "crdt/wide_leaf.h"
 #include "replica/ids.h"
+#include "replica/protocol/known_types.h"
 #include "replica/protocol/subscription.h"
 #include "replica/request.h"
 
@@ -133,9 +134,9 @@ struct FollowAsk {
   FollowVersion version = FollowVersion::k1;
   // Version 2: of the writes that the device lays over answers. Ascending.
   std::vector<crdt::ActorId> writers;
-  // False: the follower predates that type, and could not decode the answer.
-  // It travels beside Encode(), which earlier releases decode.
-  bool json = true;
+  // To the follower. They travel beside Encode(), which earlier releases
+  // decode.
+  KnownTypes types;
 
   // Null if it is not asked about.
   const Part* Find(PartitionId partition) const;

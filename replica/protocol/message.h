@@ -27,6 +27,7 @@
 #include "replica/ids.h"
 #include "replica/ownership/ring_stamp.h"
 #include "replica/ownership/standing.h"
+#include "replica/protocol/known_types.h"
 #include "replica/protocol/range_message.h"
 #include "replica/protocol/roll_message.h"
 #include "replica/request.h"
@@ -194,7 +195,7 @@ struct ListAnswer {
   RingStamp ring = {};
   // Those that it owns and has completely under that ring, in order.
   std::vector<PartitionId> complete = {};
-  bool hid_json = false;       // as ListRequest::json has asked
+  OmittedType omitted = {};    // by ListRequest::types
   uint32_t built_percent = 0;  // as IndexScan::progress has asked
 };
 
@@ -308,9 +309,9 @@ struct RangeAnswer {
 // follower gets an error, and asks again.
 struct FollowQuery {
   ReadTicket ticket;
-  uint64_t follower = 0;  // its connection at the sender
-  std::string ask;        // FollowAsk::Encode()
-  bool json = false;      // FollowAsk::json
+  uint64_t follower = 0;                    // its connection at the sender
+  std::string ask;                          // FollowAsk::Encode()
+  KnownTypes types = KnownTypes::Oldest();  // FollowAsk::types
 };
 
 // Owner → the node that asked. Lost: as FollowQuery.

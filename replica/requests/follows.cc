@@ -94,7 +94,9 @@ void Follows::Start(FollowRequest request) {
                               core_.steady + ask.wait + kFollowPatience};
   core_.Send(*owner, ask.lead,
              FollowQuery{ticket, request.follower, ask.Encode(),
-                         ask.json && core_.Supports(*owner, Feature::kJson)});
+                         ask.types.AlsoKnownTo([&](Feature feature) {
+                           return core_.Supports(*owner, feature);
+                         })});
 }
 
 absl::StatusOr<NodeId> Follows::PickOwner(const FollowAsk& ask) {
@@ -131,7 +133,7 @@ void Follows::OnQuery(NodeId from, PartitionId partition,
         FollowQueryAnswer{query.ticket,
                           absl::InvalidArgumentError("malformed request"), ""});
   }
-  ask->json = query.json;
+  ask->types = query.types;
   Enqueue({{from, query.follower}, query.ticket, *std::move(ask)});
 }
 

@@ -4,6 +4,7 @@
 #include <iterator>
 #include <utility>
 
+#include "absl/strings/str_cat.h"
 #include "crdt/expiry.h"
 #include "crdt/hooks.h"
 #include "crdt/limits.h"
@@ -18,8 +19,24 @@ constexpr size_t kListedOverhead = 48;
 constexpr size_t kWaitingCursorsMax = 1024;
 
 // An index key ends with the type.
-bool IsIndexKeyOfJson(absl::string_view key) {
-  return !key.empty() && key.back() == static_cast<char>(crdt::Type::kJson);
+// Requires: the key is not empty.
+crdt::Type TypeOfIndexKey(absl::string_view key) {
+  return static_cast<crdt::Type>(key.back());
+}
+
+std::string WhyTimedOut(bool has_index, OmittedType omitted) {
+  if (has_index) {
+    return "the query timed out while skipping the index entries of other "
+           "prefixes; use an index per tag, or raise the timeout";
+  }
+  if (omitted) {
+    return absl::StrCat("the listing timed out while skipping ",
+                        crdt::TraitsOf(*omitted).name,
+                        " keys, which this client cannot read; upgrade it, or "
+                        "raise the timeout");
+  }
+  return "the listing timed out while skipping expired keys that await "
+         "removal; raise the timeout or try again later";
 }
 
 }  // namespace
@@ -31,7 +48,7 @@ void IndexPager::Read(const ListRequest& request, Deadline deadline,
         "the limit of a listing must be at least 1"));
   }
   Cursor cursor{ListScan(request), std::nullopt,        request.limit,
-                request.json,      std::move(deadline), std::move(done)};
+                request.types,     std::move(deadline), std::move(done)};
   if (request.index) cursor.index = request.index->IndexIn(request.bucket).id();
   if (core_.placement.ListsCompleteness()) {
     if (auto complete = core_.unlisted->CompleteIn(core_.placement.ring())) {
@@ -65,8 +82,9 @@ absl::Status IndexPager::Scan(Cursor& cursor) {
   };
   const auto collect = [&](absl::string_view key, absl::string_view value) {
     if (crdt::HasExpired(ExpiresOfIndexValue(value), now_ms)) return skip();
-    if (!cursor.index && !cursor.json && IsIndexKeyOfJson(key)) {
-      page.hid_json = true;
+    if (!cursor.index && !key.empty() &&
+        !cursor.types.Has(TypeOfIndexKey(key))) {
+      page.omitted = TypeOfIndexKey(key);
       return skip();
     }
     absl::StatusOr<std::optional<Listed>> object = cursor.scan.Parse(key);
@@ -107,14 +125,7 @@ bool IndexPager::Advance(Cursor& cursor) {
     cursor.done(std::move(cursor.page));
   } else if (core_.steady >= cursor.deadline()) {
     cursor.done(absl::DeadlineExceededError(
-        cursor.index
-            ? "the query timed out while skipping the index entries of other "
-              "prefixes; use an index per tag, or raise the timeout"
-        : cursor.page.hid_json
-            ? "the listing timed out while skipping json keys, which this "
-              "client cannot read; upgrade it, or raise the timeout"
-            : "the listing timed out while skipping expired keys that await "
-              "removal; raise the timeout or try again later"));
+        WhyTimedOut(cursor.index.has_value(), cursor.page.omitted)));
   } else {
     return false;
   }

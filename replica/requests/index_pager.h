@@ -30,7 +30,7 @@ class IndexPager {
     // As in ListAnswer.
     RingStamp ring = {};
     std::vector<PartitionId> complete = {};
-    bool hid_json = false;
+    OmittedType omitted = {};
     // Below 100, the secondary index is incomplete here and the page is empty.
     uint32_t built_percent = IndexBoard::kBuilt;
   };
@@ -51,7 +51,7 @@ class IndexPager {
     ListScan scan;
     std::optional<IndexId> index;
     size_t limit = 0;
-    bool json = true;
+    KnownTypes types;
     Deadline deadline;
     Done done;
     Page page = {};

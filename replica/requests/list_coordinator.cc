@@ -183,7 +183,8 @@ void ListCoordinator::Ask(uint64_t sequence, Job& job, NodeId node) {
 
 void ListCoordinator::Send(uint64_t sequence, const Job& job, NodeId node) {
   ListQuery query{{core_.identity.actor, sequence}, job.request, job.digest};
-  query.request.json &= core_.Supports(node, Feature::kJson);
+  query.request.types = job.request.types.AlsoKnownTo(
+      [&](Feature feature) { return core_.Supports(node, feature); });
   core_.Send(node, PartitionId{0}, std::move(query));
 }
 
@@ -222,7 +223,7 @@ void ListCoordinator::Answer(NodeId from, PartitionId partition,
     answer.same = DigestOfPage(page->objects, page->more) == query.digest &&
                   !DOVETAIL_BUGGIFY("list: the same, in full");
     answer.unlisted = std::move(page->unlisted);
-    answer.hid_json = page->hid_json;
+    answer.omitted = page->omitted;
     if (query.request.index) answer.built_percent = page->built_percent;
     if (core_.placement.voted() || core_.Supports(from, Feature::kQueries)) {
       answer.ring = page->ring;
@@ -259,7 +260,7 @@ void ListCoordinator::OnAnswer(NodeId from, ListAnswer answer, Now now) {
   if (!answer.status.ok())
     return OnNoPage(it, from, std::move(answer.status), now);
   job.pages.AddSuccess(from);
-  job.page.hid_json |= answer.hid_json;
+  if (answer.omitted) job.page.omitted = answer.omitted;
   job.page.built_percent =
       std::min(job.page.built_percent, answer.built_percent);
   job.quorum.NotePage(from, answer.ring, answer.unlisted,
@@ -423,7 +424,7 @@ void ListCoordinator::OnPresence(const PresenceAnswer& answer) {
 
 void ListCoordinator::Reply(const Job& job, std::vector<Listed> objects,
                             bool more) {
-  ListReply reply{{}, more, job.page.hid_json};
+  ListReply reply{{}, more, job.page.omitted};
   reply.objects.reserve(objects.size());
   for (Listed& object : objects)
     AppendToReply(job.request, std::move(object), reply);

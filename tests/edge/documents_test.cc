@@ -475,12 +475,12 @@ TEST_CASE("Documents: a client that predates them is listed only other keys") {
     ListRequest list;
     list.bucket = "b";
     list.limit = 1;
-    list.json = false;
+    list.types = KnownTypes::Oldest();
     const ClientReply reply =
         it.Await(it.cluster.BeginList(0, list, Cluster::R(replicas)));
     const auto& page = std::get<ListReply>(reply.body.value());
     CHECK(page.objects == std::vector<crdt::ObjectId>{{"b", "s", Type::kSet}});
-    CHECK(page.hid_json);
+    CHECK(page.omitted == Type::kJson);
   }
 }
 

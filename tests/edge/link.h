@@ -79,7 +79,7 @@ class TillLink {
       bytes += encoded.size();
       auto ask = FollowAsk::Decode(encoded);
       REQUIRE_MESSAGE(ask.ok(), ask.status().ToString());
-      ask->json = knows_json;
+      ask->types.Set(crdt::Type::kJson, knows_json);
       comparisons += ask->compare ? 1 : 0;
       follows_[call.id] = cluster_.Follow(*gateway_, follower_, *ask);
     }

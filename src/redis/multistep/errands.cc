@@ -130,7 +130,7 @@ void Errand::List(const std::string& prefix,
                   const std::string& type, std::function<void(Keys)> done) {
   net::ListCall call;
   call.request.bucket = bucket_;
-  call.request.json = false;  // Redis has no such type
+  call.request.types.Set(crdt::Type::kJson, false);  // Redis has no such type
   call.request.prefix = prefix.substr(0, crdt::kKeyBytesMax);
   // No type that is listed comes after that one.
   const replica::FeatureSet enabled = backend_.features();
