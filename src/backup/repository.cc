@@ -62,6 +62,7 @@ std::set<std::string> FileIdsOf(const ClusterManifest& manifest) {
 }
 
 absl::Status PrepareNewRepository(const std::string& directory) {
+  DOVETAIL_RETURN_IF_ERROR(files::CheckBackupPlace(directory));
   DOVETAIL_RETURN_IF_ERROR(EnsureDirectory(directory));
   DOVETAIL_ASSIGN_OR_RETURN(const auto names, files::ListDirectory(directory));
   for (const std::string& name : names) {
@@ -87,6 +88,7 @@ absl::StatusOr<std::unique_ptr<Repository>> Repository::Open(
     const std::string& directory, Access access) {
   if (access == Access::kAdd && !IsAt(directory))
     DOVETAIL_RETURN_IF_ERROR(PrepareNewRepository(directory));
+  DOVETAIL_RETURN_IF_ERROR(files::CheckNotUrl(directory));
   const std::string marker = absl::StrCat(directory, "/", kRepositoryMarker);
   const int flags = O_CLOEXEC | (access == Access::kRead ? O_RDONLY : O_RDWR) |
                     (access == Access::kAdd ? O_CREAT : 0);

@@ -42,7 +42,7 @@ class Repository {
   };
 
   static bool IsAt(const std::string& directory);
-  // kAdd creates it if the directory is empty or missing.
+  // kAdd creates it if the directory is empty or missing, but not its parent.
   // Errors of all: FailedPrecondition, DataLoss, those of files.h.
   static absl::StatusOr<std::unique_ptr<Repository>> Open(
       const std::string& directory, Access access);

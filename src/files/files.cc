@@ -21,7 +21,10 @@ namespace {
 namespace fs = std::filesystem;
 
 std::string ParentOf(const std::string& path) {
-  const fs::path parent = fs::path(path).parent_path();
+  // With a slash at its end, a path would be its own parent.
+  const size_t last = path.find_last_not_of('/');
+  if (last == path.npos) return path.empty() ? "." : "/";
+  const fs::path parent = fs::path(path.substr(0, last + 1)).parent_path();
   return parent.empty() ? "." : parent.string();
 }
 
@@ -52,7 +55,30 @@ absl::Status FailedTo(absl::string_view what, const std::string& path,
   }
 }
 
+absl::Status CheckNotUrl(absl::string_view path) {
+  const size_t slash = path.find('/');
+  if (slash == path.npos || slash < 2 || path.substr(slash - 1, 3) != "://")
+    return absl::OkStatus();
+  return absl::InvalidArgumentError(absl::StrCat(
+      path, " is a URL, but a directory on this machine is required"));
+}
+
+absl::Status CheckBackupPlace(const std::string& directory) {
+  if (const absl::Status local = CheckNotUrl(directory); !local.ok()) {
+    return absl::InvalidArgumentError(absl::StrCat(
+        local.message(), "; for object storage, see docs/backups.md"));
+  }
+  const std::string parent = ParentOf(directory);
+  std::error_code error;
+  // Whoever uses it reports any other error.
+  if (fs::exists(parent, error) || error) return absl::OkStatus();
+  return absl::FailedPreconditionError(absl::StrCat(
+      "cannot create ", directory, ": ", parent,
+      " does not exist. Mount its disk, or create that directory first"));
+}
+
 absl::Status MakeDirectory(const std::string& directory) {
+  DOVETAIL_RETURN_IF_ERROR(CheckNotUrl(directory));
   const std::string parent = ParentOf(directory);
   std::error_code error;
   if (!fs::exists(parent, error)) {

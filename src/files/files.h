@@ -23,6 +23,13 @@ namespace dovetail::files {
 absl::Status FailedTo(absl::string_view what, const std::string& path,
                       int error);
 
+// InvalidArgument for s3://bucket and the like, which would otherwise become a
+// local directory named `s3:`.
+absl::Status CheckNotUrl(absl::string_view path);
+// For where backups go. It also refuses a path whose parent is missing, because
+// that usually means that a disk is not mounted.
+absl::Status CheckBackupPlace(const std::string& directory);
+
 // Makes `directory`, which must not exist (FailedPrecondition), and those above
 // it that are missing.
 absl::Status MakeDirectory(const std::string& directory);

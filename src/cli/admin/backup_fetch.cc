@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <filesystem>
 #include <map>
 #include <mutex>
 #include <optional>
@@ -224,9 +225,15 @@ absl::StatusOr<backup::ClusterManifest> FetchBackup(Client& client,
   DOVETAIL_RETURN_IF_ERROR(backup::CheckName(options.name));
   DOVETAIL_ASSIGN_OR_RETURN(const console::Survey cluster,
                             console::FetchSurvey(client));
+  const bool is_new = !Repository::IsAt(options.repository);
   DOVETAIL_ASSIGN_OR_RETURN(
       const auto repository,
       Repository::Open(options.repository, Repository::Access::kAdd));
+  if (is_new) {
+    output.error << "dovetail: note: created a new repository at "
+                 << std::filesystem::absolute(options.repository).string()
+                 << "\n";
+  }
   DOVETAIL_ASSIGN_OR_RETURN(const auto entries, repository->List());
   if (std::ranges::count(entries, options.name, &Repository::Entry::name) > 0)
     return absl::FailedPreconditionError(

@@ -32,6 +32,7 @@
 #include "src/cli/forms.h"
 #include "src/client/client.h"
 #include "src/console/members.h"
+#include "src/files/files.h"
 
 namespace dovetail::cli {
 namespace {
@@ -434,7 +435,8 @@ void WarnOfDifferences(const LocalCluster& cluster, std::ostream& error) {
 Exit StartLocal(const LocalCluster& cluster, const Output& output) {
   const Pids running = Running(cluster.directory);
   const bool existed = HasData(cluster, 0);
-  absl::Status started = CheckLocal(cluster, running);
+  absl::Status started = files::CheckNotUrl(cluster.directory);
+  started.Update(CheckLocal(cluster, running));
   const auto ports = FindSidePorts(cluster);
   started.Update(ports.status());
   if (started.ok()) {

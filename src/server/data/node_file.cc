@@ -69,6 +69,7 @@ absl::Status WriteNodeFile(const std::string& data_dir,
 
 absl::Status ClaimDataDirectory(const std::string& data_dir,
                                 const NodeIdentity& identity) {
+  DOVETAIL_RETURN_IF_ERROR(files::CheckNotUrl(data_dir));
   std::error_code error;
   const bool is_new = fs::create_directories(data_dir, error);
   if (is_new && !error) {
