@@ -4,10 +4,13 @@
 #include <cerrno>
 #include <cstddef>
 #include <cstdlib>
+#include <cstring>
 #include <filesystem>
+#include <initializer_list>
 #include <system_error>
 #include <utility>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "absl/strings/string_view.h"
@@ -17,6 +20,8 @@
 
 namespace dovetail::backup {
 namespace {
+
+constexpr char kTemporaryPlace[] = "the temporary directory ($TMPDIR or /tmp)";
 
 absl::StatusOr<std::string> SelectBackup(const Repository& repository,
                                          const std::string& name) {
@@ -45,6 +50,17 @@ absl::StatusOr<std::string> SelectBackup(const Repository& repository,
 }
 
 }  // namespace
+
+bool IsFaultOfChecker(const absl::Status& error) {
+  // RocksDB, too, reports these only as text.
+  for (const char* const cause : std::initializer_list<const char*>{
+           kTemporaryPlace, "is locked by another", std::strerror(EACCES),
+           std::strerror(EMFILE), std::strerror(ENFILE), std::strerror(ENOMEM),
+           std::strerror(ENOSPC)}) {
+    if (absl::StrContains(error.message(), cause)) return true;
+  }
+  return false;
+}
 
 BackupSet::~BackupSet() {
   // They hold only links, so one that stays does no harm.
@@ -94,7 +110,7 @@ absl::StatusOr<std::string> BackupSet::Link(const Repository& repository,
   std::string directory =
       std::filesystem::temp_directory_path(error) / "dovetail-backup-XXXXXX";
   if (error || ::mkdtemp(directory.data()) == nullptr)
-    return files::FailedTo("create a directory in", "$TMPDIR",
+    return files::FailedTo("write to", kTemporaryPlace,
                            error ? error.value() : errno);
   link_directories_.push_back(directory);
   const std::string database = absl::StrCat(directory, "/", kDatabase);

@@ -15,6 +15,10 @@
 
 namespace dovetail::backup {
 
+// Whether an error says nothing about the backup, because this process lacks a
+// temporary directory, a permission, a lock or file descriptors.
+bool IsFaultOfChecker(const absl::Status& error);
+
 class BackupSet {
  public:
   BackupSet() = default;

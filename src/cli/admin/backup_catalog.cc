@@ -30,10 +30,16 @@ bool PrintVerdict(const std::string& label,
                   const Output& output) {
   if (!found.ok()) {
     const std::string why(found.status().message());
+    const bool checked = !backup::IsFaultOfChecker(found.status());
     output.out << (output.json
-                       ? Dump(
-                             {{"backup", label}, {"ok", false}, {"error", why}})
-                       : absl::StrCat(label, ": BAD: ", why))
+                       ? Dump({{"backup", label},
+                               {"ok", false},
+                               {"checked", checked},
+                               {"error", why}})
+                       : absl::StrCat(
+                             label,
+                             checked ? ": BAD: " : ": could not be checked: ",
+                             why))
                << std::endl;
     return false;
   }
@@ -65,7 +71,7 @@ bool VerifyInRepository(Repository& repository, const std::string& name,
   if (!manifest.ok()) return PrintVerdict(name, manifest.status(), output);
   backup::BackupSet set;
   const auto reject = [&](const absl::Status& why) {
-    if (absl::IsDataLoss(why)) {
+    if (absl::IsDataLoss(why) && !backup::IsFaultOfChecker(why)) {
       const absl::Status marked = repository.Distrust(*manifest);
       output.error << "dovetail: note: "
                    << (marked.ok()

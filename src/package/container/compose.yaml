@@ -5,6 +5,7 @@ x-container: &container
   image: dovetail:local
   pull_policy: never
   read_only: true
+  tmpfs: [/tmp]  # for `dovetail backup`
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]
 

@@ -166,11 +166,14 @@ spec:
           volumeMounts:
             - {name: data, mountPath: /var/lib/dovetail}
             - {name: identity, mountPath: /identity, readOnly: true}
+            - {name: tmp, mountPath: /tmp}  # for `dovetail backup`
       volumes:
         - name: nodes
           secret: {secretName: dovetail-nodes, defaultMode: 0440}
         - name: identity
           emptyDir: {medium: Memory, sizeLimit: 1Mi}
+        - name: tmp
+          emptyDir: {sizeLimit: 1Gi}
   volumeClaimTemplates:
     - metadata:
         name: data
