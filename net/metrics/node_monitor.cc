@@ -19,6 +19,16 @@ uint64_t WholeUs(absl::Duration time) {
 }
 uint64_t WholeMs(absl::Duration time) { return WholeUs(time) / 1000; }
 
+absl::Status CheckCountsForQuorums(const HealthReport& node) {
+  if (node.disk_full()) return absl::UnavailableError("its disk is full");
+  if (node.quarantined > 0)
+    return absl::UnavailableError("it is repairing corrupt partitions");
+  if (node.safety && node.safety->new_disk)
+    return absl::UnavailableError(
+        "the members have not admitted its new disk yet");
+  return absl::OkStatus();
+}
+
 }  // namespace
 
 void NodeMonitor::Measure(
@@ -199,7 +209,16 @@ absl::Status NodeMonitor::CheckHasAllData(
 
 absl::Status NodeMonitor::CheckCaughtUp() const {
   DOVETAIL_RETURN_IF_ERROR(CheckReady());
-  return caught_up_;
+  DOVETAIL_RETURN_IF_ERROR(caught_up_);
+  const absl::Status counts = CheckCountsForQuorums(report_);
+  if (counts.ok()) return counts;
+  // If no member is better off, clients need this one to read and to delete.
+  for (const auto& member : node_.cluster.cluster().ring().spec().members) {
+    const auto peer = node_.cluster.links().health(member.id);
+    if (peer && Reaches(member.id) && CheckCountsForQuorums(*peer).ok())
+      return counts;
+  }
+  return absl::OkStatus();
 }
 
 bool NodeMonitor::IsEstablished() const {

@@ -44,9 +44,9 @@ class NodeMonitor : public std::enable_shared_from_this<NodeMonitor> {
   void AddHealth(ClusterView& view) const;
   // Whether clients should be sent to this node.
   absl::Status CheckReady() const;
-  // Whether it is ready, and has had all its data at some time since its start.
-  // A rolling update can then go on, and a ring change does not fail this
-  // again.
+  // Whether it is ready, counts toward quorums, and has had all its data at
+  // some time since its start. A rolling update can then go on, and a ring
+  // change does not fail this again.
   absl::Status CheckCaughtUp() const;
   // Whether it has been working with other members for a while.
   bool IsEstablished() const;

@@ -42,6 +42,9 @@ spec:
   replicas: 3
   serviceName: dovetail-peers
   podManagementPolicy: Parallel  # no pod becomes ready alone
+  # A rolling update would restart pods while another one is unready. Evict them
+  # instead, which obeys the disruption budget: see docs/containers.md.
+  updateStrategy: {type: OnDelete}
   selector:
     matchLabels: {app.kubernetes.io/name: dovetail}
   template:
@@ -154,7 +157,7 @@ spec:
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
-          # Rolling updates and evictions wait until the node has its data.
+          # Evictions wait until the node has its data, and can take writes.
           readinessProbe:
             httpGet: {path: /caught-up, port: metrics}
             periodSeconds: 5
