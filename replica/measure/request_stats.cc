@@ -4,7 +4,9 @@
 #include <variant>
 
 #include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
 #include "crdt/check.h"
+#include "replica/retry_after.h"
 
 namespace dovetail::replica {
 
@@ -63,6 +65,21 @@ std::string OutcomeName(absl::StatusCode code) {
   return absl::AsciiStrToLower(absl::StatusCodeToString(code));
 }
 
+absl::StatusCode OutcomeOf(const absl::Status& status) {
+  // Codes of other servers, which a reply may quote, stay within ours.
+  if (static_cast<size_t>(status.code()) >= kOutcomes)
+    return absl::StatusCode::kUnknown;
+  if (!absl::IsResourceExhausted(status) || RetryAfterOf(status))
+    return status.code();
+  // Of a peer's refusal only the text arrives.
+  for (const char* const shortage :
+       {"could not be committed", "disk", "hint_bytes_max", "overloaded",
+        "try again"}) {
+    if (absl::StrContains(status.message(), shortage)) return status.code();
+  }
+  return absl::StatusCode::kOutOfRange;
+}
+
 void RequestCounts::Count(RequestKind kind, LevelClass level,
                           absl::StatusCode outcome, absl::Duration took) {
   DOVETAIL_CHECK(static_cast<size_t>(outcome) < kOutcomes);
@@ -103,11 +120,7 @@ std::optional<RequestWatch::Ended> RequestWatch::End(const ClientReply& reply,
   if (it == under_way_.end()) return std::nullopt;
   const UnderWay was = it->second;
   under_way_.erase(it);
-  // Codes of other servers, which a reply may quote, stay within ours.
-  const auto code = static_cast<size_t>(reply.body.status().code());
-  counts_.Count(was.kind, was.level,
-                code < kOutcomes ? reply.body.status().code()
-                                 : absl::StatusCode::kUnknown,
+  counts_.Count(was.kind, was.level, OutcomeOf(reply.body.status()),
                 left - was.arrived);
   return Ended{left - was.arrived, was.sender};
 }

@@ -46,6 +46,9 @@ LevelClass LevelClassOf(const ClientRequest& request);
 absl::string_view NameOf(RequestKind kind);
 absl::string_view NameOf(LevelClass level);
 std::string OutcomeName(absl::StatusCode code);
+// The status code, except that a request beyond a size limit or a quota counts
+// as kOutOfRange. So kResourceExhausted is left for what the cluster lacks.
+absl::StatusCode OutcomeOf(const absl::Status& status);
 
 // Upper bounds of the buckets of durations, inclusive, in microseconds: from a
 // read out of memory to the longest anybody waits; two or three to a factor of

@@ -41,7 +41,7 @@ using replica::RequestKind;
 absl::StatusCode OutcomeOf(const absl::StatusOr<std::string>& answer) {
   return (answer.ok() ? IsError(*answer) : IsRefusal(answer.status()))
              ? absl::StatusCode::kInvalidArgument
-             : answer.status().code();
+             : replica::OutcomeOf(answer.status());
 }
 
 bool Announces(Effect effect) {
