@@ -44,7 +44,6 @@ class Optimized(unittest.TestCase):
     def test_it_is_hardened_like_the_other_programs(self):
         found = hardening(NODE)
         self.assertEqual(found, hardening(os.path.join(BIN, "dovetail")))
-        del found["bound at the start"]  # up to the linker's defaults
         self.assertTrue(all(found.values()), found)
 
     def test_a_stack_trace_names_every_frame_down_to_main(self):
@@ -53,7 +52,8 @@ class Optimized(unittest.TestCase):
             trace = output(
                 "gdb", "--batch", "--nx", "-ex", "set breakpoint pending on",
                 "-ex", "break accept4", "-ex", "run", "-ex", "backtrace",
-                "--args", NODE, "--node", "a", "--data-dir", f"{folder}/a",
+                "--args", NODE, "--cluster", "test", "--node", "a",
+                "--data-dir", f"{folder}/a",
                 "--listen", f"127.0.0.1:{free_port(taken)}",
                 "--peer-listen", f"127.0.0.1:{free_port(taken)}")
         frames = re.findall(r"^#\d+ +(.*)$", trace, re.M)
