@@ -104,7 +104,8 @@ class LoneNode final : public Backend {
 
  private:
   replica::Cluster cluster_{1, kPartitions, Options()};
-  net::Gate gate_{nullptr, std::make_shared<net::Rulebook>(), nullptr};
+  net::Gate gate_{nullptr, std::make_shared<net::Rulebook>(),
+                  [](const std::string&) {}};
   // The input has ended, so who is blocked leaves at once.
   Commons commons_{"", Cursors(0),
                    std::make_shared<Waiters>(Waiters::Ways{

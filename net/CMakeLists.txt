@@ -123,6 +123,7 @@ add_library(dovetail_net STATIC
   access/gate.cc
   access/memberships.cc
   access/memory_budget.cc
+  access/request_recorder.cc
   access/upload_budget.cc
   admin/backup_runner.cc
   admin/bucket_admin.cc
@@ -139,6 +140,7 @@ add_library(dovetail_net STATIC
   host/lane_input.cc
   host/read_monitor.cc
   host/reader_pool.cc
+  host/slow_request_log.cc
   host/syncer.cc
   io/repeated_log.cc
   metrics/load_watch.cc

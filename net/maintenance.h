@@ -1,5 +1,5 @@
 // The `maintain` call, with which tools work on one node's storage.
-// AskBucketSizes needs the `inspect` permission, and the rest an admin.
+// net/access/gate.cc says which permission each request needs.
 #ifndef DOVETAIL_NET_MAINTENANCE_H_
 #define DOVETAIL_NET_MAINTENANCE_H_
 
@@ -12,7 +12,9 @@
 #include <vector>
 
 #include "crdt/dot.h"
+#include "crdt/type.h"
 #include "replica/ids.h"
+#include "replica/measure/traffic_row.h"
 #include "replica/shard/shard_stats.h"
 
 namespace dovetail::net {
@@ -21,6 +23,7 @@ inline constexpr size_t kSnapshotChunkBytes = 1 << 20;
 // Event sets are added to a request or reply until they exceed this.
 inline constexpr size_t kEventsPageBytes = 512 << 10;
 inline constexpr size_t kBucketSizesPerCall = 1000;
+inline constexpr size_t kHiddenPerCall = 256;
 
 // Encoded crdt::EventSets.
 using EventsByPartition = std::map<replica::PartitionId, std::string>;
@@ -57,9 +60,26 @@ struct AskBucketSizes {
   std::vector<std::string> buckets;
   uint64_t age_ms_max = 60'000;  // of a fresh size
 };
+// Objects that take space but show nothing (replica/store/keys.h), which no
+// listing names. Returns fewer than kHiddenPerCall only at the end.
+struct ListHidden {
+  std::string bucket;
+  std::string prefix = {};
+  std::optional<crdt::ObjectId> after = std::nullopt;
+};
+// A command that changes many objects tells the audit log of itself.
+struct NoteBulkChange {
+  enum class Kind : uint8_t { kClear, kUndelete, kRollBack };
+  Kind kind = Kind::kClear;
+  std::string bucket;
+  std::string prefix = {};  // only whether there is one is logged
+  std::optional<uint64_t> objects = std::nullopt;  // once it has finished
+};
+struct AskTraffic {};
 using MaintenanceRequest =
     std::variant<AskCopies, TakeSnapshot, ReadSnapshot, ReleaseSnapshot,
-                 NoteBackup, Compact, AskBucketSizes>;
+                 NoteBackup, Compact, AskBucketSizes, ListHidden,
+                 NoteBulkChange, AskTraffic>;
 
 struct NodeCopies {
   crdt::ActorId process{};
@@ -82,6 +102,8 @@ struct MaintenanceReply {
   std::string data = {};
   replica::CompactionProgress compaction = {};
   std::vector<MeasuredBucket> bucket_sizes = {};
+  std::vector<crdt::ObjectId> hidden = {};
+  std::vector<replica::TrafficRow> traffic = {};
 };
 
 }  // namespace dovetail::net

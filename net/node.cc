@@ -94,6 +94,8 @@ class Node::Impl : public std::enable_shared_from_this<Node::Impl> {
   const NodeId self_;
   const Hooks hooks_;
   RightsAdmin rights_;
+  const std::shared_ptr<RequestRecords> records_ =
+      std::make_shared<RequestRecords>();
   const std::chrono::steady_clock::time_point started_;
   ShardAnswers shard_answers_{loop_};
   OutputQueue outputs_;
@@ -120,6 +122,12 @@ absl::Status Node::Impl::Start(replica::Storage& storage) {
   disk_ = crdt::ActorBits(actors.empty() ? config_.actor : actors.front());
   DOVETAIL_RETURN_IF_ERROR(StartHost(storage));
   buckets_ = std::make_shared<BucketMeter>(loop_, *host_, storage, hooks_.log);
+  if (const absl::Status loaded = buckets_->Load(); !loaded.ok()) {
+    hooks_.log(
+        absl::StrCat("cannot read which buckets exceed their quotas, so they "
+                     "accept writes until they are measured: ",
+                     loaded.message()));
+  }
   DOVETAIL_RETURN_IF_ERROR(StartRpc());
   DOVETAIL_RETURN_IF_ERROR(StartCluster());
   DOVETAIL_RETURN_IF_ERROR(StartMetrics());
@@ -130,8 +138,8 @@ absl::Status Node::Impl::Start(replica::Storage& storage) {
                          *cluster_, *load_, *buckets_});
   monitor_->Start();
   maintenance_ = std::make_shared<MaintenanceRunner>(MaintenanceRunner::Parts{
-      loop_, *host_, *cluster_, *buckets_, config_.actor, hooks_.maintain,
-      hooks_.housekeeping});
+      loop_, *host_, *cluster_, *buckets_, storage, records_->traffic,
+      config_.actor, hooks_.maintain, hooks_.housekeeping});
   maintenance_->Start();
   return absl::OkStatus();
 }
@@ -221,6 +229,13 @@ absl::Status Node::Impl::StartRpc() {
     maintenance_->Run(*std::move(request), std::move(done));
   };
   backend.rules = rights_.rules();
+  backend.records = records_;
+  records_->partition_of = [this](absl::string_view bucket,
+                                  absl::string_view key) {
+    return replica::PartitionOf(
+        bucket, key, config_.config.ring->ring().partitions,
+        host_->features().Has(replica::Feature::kRedis));
+  };
   backend.memory_used = hooks_.memory_used;
   backend.log = hooks_.log;
   DOVETAIL_ASSIGN_OR_RETURN(rpc_,
@@ -263,6 +278,7 @@ ClusterDriver::Events Node::Impl::ClusterEvents() {
     using replica::ShardControl;
     if (const auto* it = std::get_if<ShardControl::NewBuckets>(&input)) {
       edge_info_.SetBuckets(*it->buckets);
+      records_->SetBuckets(*it->buckets);
       return buckets_->SetBuckets(it->buckets);  // which marks those over quota
     }
     host_->Post(input);

@@ -81,6 +81,7 @@ set(only_for_nodes
   measure/peer_clocks.cc
   measure/request_stats.cc
   measure/request_window.cc
+  measure/traffic_sample.cc
   measure/transfer_pace.cc
   measure/transfer_rates.cc
   partition/coverage.cc

@@ -65,6 +65,8 @@ bool IsSetting(BucketProperty property, uint64_t value) {
       return value <= kBucketTtlMsMax;
     case BucketProperty::kQuota:
       return true;
+    case BucketProperty::kAudit:
+      return value <= static_cast<uint64_t>(Audit::kWrites);
   }
   return false;
 }
@@ -100,6 +102,9 @@ BucketProperties PropertiesOf(const BucketSettings& settings) {
       case BucketProperty::kQuota:
         properties.quota_bytes = value;
         break;
+      case BucketProperty::kAudit:
+        properties.audit = static_cast<Audit>(value);
+        break;
     }
   }
   return properties;
@@ -122,6 +127,7 @@ BucketSettings SettingsOf(const BucketProperties& properties) {
   set(BucketProperty::kValueBytesMax, properties.value_bytes_max);
   set(BucketProperty::kTtl, properties.ttl_ms);
   set(BucketProperty::kQuota, properties.quota_bytes);
+  set(BucketProperty::kAudit, static_cast<uint64_t>(properties.audit));
   return settings;
 }
 
@@ -164,6 +170,9 @@ absl::Status CheckSettings(const BucketSettings& settings,
         if (!fits) return refuse("ttl", "at most 1000 years");
         break;
       case BucketProperty::kQuota:
+        break;
+      case BucketProperty::kAudit:
+        if (!fits) return refuse("audit", "deletes, writes or default");
         break;
       default:
         return absl::InvalidArgumentError(absl::StrCat(

@@ -32,6 +32,9 @@ inline constexpr uint64_t kBucketTtlMsMax =
 
 class BucketSchemas;  // schemas.h
 
+// Which requests the audit log records. The numbers stand in files.
+enum class Audit : uint8_t { kNothing, kDeletes, kWrites };
+
 struct BucketProperties {
   Level read;                                     // R
   Level write;                                    // W
@@ -51,6 +54,7 @@ struct BucketProperties {
   bool over_quota = false;
   // No setting either: from the cluster's schemas. Null if it has none.
   std::shared_ptr<const BucketSchemas> schemas = nullptr;
+  Audit audit = Audit::kNothing;
   friend bool operator==(const BucketProperties&,
                          const BucketProperties&) = default;
 };
@@ -65,8 +69,9 @@ enum class BucketProperty : uint8_t {
   kValueBytesMax = 6,
   kTtl = 7,
   kQuota = 8,
+  kAudit = 9,
 };
-inline constexpr uint8_t kBucketPropertyLast = 8;
+inline constexpr uint8_t kBucketPropertyLast = 9;
 
 // Some of the properties, each as one number; 0 is "nothing said".
 //   levels      kind + 256 * count      quorums   the enum

@@ -57,6 +57,8 @@ enum class Feature : uint8_t {
   kConditionIndexes = 36,  // crdt::FailedConditionOf in a Forwarded
   kSharing = 37,           // $* and $? in the rules of ClusterConfig::rights
   kSchemas = 38,  // ClusterConfig::schemas; WriteRequest::subject in a Forward
+  kBackupPermission = 39,  // Right::kBackup in ClusterConfig::rights
+  kAudit = 40,             // BucketProperty::kAudit
 };
 
 enum class Activation : uint8_t {
@@ -113,6 +115,8 @@ inline constexpr FeatureRow kFeatureTable[] = {
     {Feature::kConditionIndexes, "condition-indexes", Activation::kPerLink},
     {Feature::kSharing, "sharing", Activation::kByDefault},
     {Feature::kSchemas, "schemas", Activation::kByDefault},
+    {Feature::kBackupPermission, "backup-permission", Activation::kByDefault},
+    {Feature::kAudit, "audit", Activation::kByDefault},
 };
 
 class FeatureSet {

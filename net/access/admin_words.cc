@@ -90,4 +90,16 @@ std::string InWords(const replica::BucketChange& change) {
                       crdt::Word(change.bucket));
 }
 
+std::string InWords(const NoteBulkChange& note) {
+  using Kind = NoteBulkChange::Kind;
+  return absl::StrCat(
+      note.kind == Kind::kClear      ? "clear "
+      : note.kind == Kind::kUndelete ? "undelete "
+                                     : "roll back ",
+      note.prefix.empty() ? "" : "a prefix of ", "bucket ", Shown(note.bucket),
+      note.objects
+          ? absl::StrCat(": finished, ", *note.objects, " objects changed")
+          : ": begun");
+}
+
 }  // namespace dovetail::net

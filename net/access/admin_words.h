@@ -16,6 +16,8 @@ std::string InWords(const ClusterAdmin& admin);
 std::string InWords(const replica::RightsChange& change);
 // "change the properties of bucket shop"
 std::string InWords(const replica::BucketChange& change);
+// "clear bucket shop: begun". Of a prefix, as above.
+std::string InWords(const NoteBulkChange& note);
 
 }  // namespace dovetail::net
 

@@ -1,6 +1,5 @@
 #include "net/access/gate.h"
 
-#include <set>
 #include <variant>
 
 #include "absl/strings/str_cat.h"
@@ -11,6 +10,7 @@
 #include "net/access/admin_words.h"
 #include "net/io/repeated_log.h"
 #include "net/tls/session_owner.h"
+#include "replica/dispatch.h"
 #include "replica/hash.h"
 
 namespace dovetail::net {
@@ -27,17 +27,14 @@ bool NeedsNoRules(const IdentityName* who) {
          who->role == Role::kAdmin;
 }
 
-// What removes or hides a whole object needs more than what changes it.
-Right NeededFor(const crdt::Operation& operation) {
-  if (crdt::IsCondition(operation.verb)) return Right::kRead;
-  if (!operation.fields.empty()) return Right::kWrite;
-  const bool removes = crdt::SetsExpiry(operation.verb) ||
-                       crdt::TraitsOf(operation.verb).effect ==
-                           crdt::VerbTraits::Effect::kRemovesAll;
-  return removes ? Right::kDelete : Right::kWrite;
-}
-
 }  // namespace
+
+void HideKeys(const KeyFilter& may_read,
+              std::vector<replica::TrafficRow>& rows) {
+  for (replica::TrafficRow& row : rows) {
+    if (!may_read(row.name, row.key)) row.key.clear();
+  }
+}
 
 Gate::Gate(const IdentityName* who, std::shared_ptr<const Rulebook> rules,
            Log audit)
@@ -95,7 +92,7 @@ const replica::RightsOf& Gate::Rights() {
 }
 
 absl::Status Gate::Refuse(absl::string_view what, absl::string_view remedy) {
-  audit_(absl::StrCat("refused: ", who_, " may not ", what));
+  audit_(absl::StrCat(kRefusedLine, who_, " may not ", what));
   return absl::PermissionDeniedError(
       absl::StrCat(who_, " may not ", what, "; ", remedy));
 }
@@ -136,7 +133,7 @@ SetChoices Gate::SetsFor(const ExecuteCall& call) {
     }
     const auto& write = std::get<replica::WriteRequest>(*operation);
     for (const crdt::Operation& one : write.operations) {
-      add(NeededFor(one), one.object);
+      add(RightNeededFor(write, one), one.object);
       add(Right::kRead, one.object);  // for MayRead
     }
     if (!write.offline) continue;
@@ -226,16 +223,8 @@ absl::Status Gate::Check(const ClientOperation& operation,
     return Refuse("write in another client's exactly-once session",
                   "each client must use its own session");
   }
-  // The coordinator holds these to the bucket's default TTL.
-  std::set<const crdt::Operation*> defaults;
-  if (write.offline) {
-    for (const replica::Lifetime& one : write.offline->lifetimes) {
-      if (one.is_default) defaults.insert(&write.operations[one.operation]);
-    }
-  }
   for (const crdt::Operation& one : write.operations) {
-    const Right right =
-        defaults.contains(&one) ? Right::kWrite : NeededFor(one);
+    const Right right = RightNeededFor(write, one);
     DOVETAIL_RETURN_IF_ERROR(
         Check(right, one.object.bucket, one.object.key, known));
     // Its errors tell what the document has.
@@ -307,10 +296,14 @@ absl::Status Gate::Pass(size_t index, ExecuteCall& call,
 }
 
 Allowed<ExecuteCall> Gate::Pass(ExecuteCall call, const Memberships& known) {
-  for (size_t i = 0; !free_ && i < call.operations.size(); ++i) {
+  for (size_t i = 0; i < call.operations.size(); ++i) {
     if (!call.operations[i].ok()) continue;
-    if (absl::Status passed = Pass(i, call, known); !passed.ok())
+    if (absl::Status passed = free_ ? absl::OkStatus() : Pass(i, call, known);
+        !passed.ok()) {
       call.operations[i] = std::move(passed);
+    } else {
+      recorder_.OnOperation(who_, *call.operations[i]);
+    }
   }
   return Allowed(std::move(call));
 }
@@ -327,6 +320,7 @@ absl::StatusOr<Allowed<ListCall>> Gate::Pass(ListCall call,
     DOVETAIL_RETURN_IF_ERROR(
         Check(Right::kRead, list.bucket, list.prefix, known));
   }
+  recorder_.OnListing(who_, list.bucket);
   return Allowed(std::move(call));
 }
 
@@ -430,25 +424,50 @@ absl::StatusOr<Allowed<RightsRequest>> Gate::Pass(RightsRequest request) {
   return Allowed(std::move(request));
 }
 
+absl::Status Gate::CheckBackup() {
+  if (free_ || Rights().May(Right::kBackup, "*", "")) return absl::OkStatus();
+  return Refuse("make backups", HowToGrant("backup", "'*'"));
+}
+
 absl::StatusOr<Allowed<MakeBackup>> Gate::Pass(MakeBackup backup) {
-  DOVETAIL_RETURN_IF_ERROR(
-      CheckAdmin(absl::StrCat("create backup ", Shown(backup.name))));
+  DOVETAIL_RETURN_IF_ERROR(CheckBackup());
+  audit_(absl::StrCat(who_, ": create backup ", Shown(backup.name)));
   return Allowed(std::move(backup));
+}
+
+absl::Status Gate::Check(const NoteBulkChange& note) {
+  if (user_) return CheckAdmin("report a bulk change");
+  // So that nobody can put into the log what they could not have done.
+  DOVETAIL_RETURN_IF_ERROR(Check(Right::kDelete, note.bucket, note.prefix));
+  audit_(absl::StrCat(who_, ": ", InWords(note)));
+  return absl::OkStatus();
 }
 
 absl::StatusOr<Allowed<MaintenanceRequest>> Gate::Pass(
     MaintenanceRequest request) {
-  const auto* const compact = std::get_if<Compact>(&request);
+  absl::Status allowed;
+  const auto inspect = [&] { allowed = Check(Right::kInspect, "*", ""); };
   // One audit line for a backup or compaction is enough.
-  const bool begins = compact != nullptr
-                          ? compact->start
-                          : std::holds_alternative<TakeSnapshot>(request);
-  if (std::holds_alternative<AskBucketSizes>(request)) {
-    DOVETAIL_RETURN_IF_ERROR(Check(Right::kInspect, "*", ""));
-  } else if (begins || !free_) {
-    DOVETAIL_RETURN_IF_ERROR(CheckAdmin(
-        compact != nullptr ? "compact the database" : "fetch a backup"));
-  }
+  replica::DispatchOn(
+      request, [&](const AskBucketSizes&) { inspect(); },
+      [&](const AskTraffic&) { inspect(); },
+      [&](const ListHidden& list) {
+        allowed = Check(Right::kList, list.bucket, list.prefix);
+      },
+      [&](const NoteBulkChange& note) { allowed = Check(note); },
+      [&](const Compact& compact) {
+        if (compact.start || !free_)
+          allowed = CheckAdmin("compact the database");
+      },
+      [&](const TakeSnapshot&) {
+        allowed = CheckBackup();
+        if (allowed.ok()) audit_(absl::StrCat(who_, ": fetch a backup"));
+      },
+      [&](const AskCopies&) { allowed = CheckBackup(); },
+      [&](const ReadSnapshot&) { allowed = CheckBackup(); },
+      [&](const ReleaseSnapshot&) { allowed = CheckBackup(); },
+      [&](const NoteBackup&) { allowed = CheckBackup(); });
+  DOVETAIL_RETURN_IF_ERROR(allowed);
   return Allowed(std::move(request));
 }
 
@@ -463,7 +482,9 @@ absl::StatusOr<Allowed<AskDigests>> Gate::Pass(AskDigests ask) {
 }
 
 Allowed<AskCluster> Gate::Pass(AskCluster ask) {
-  ask.whole = free_ || Rights().May(Right::kInspect, "*", "");
+  // A backup chooses its sources by the health of the members.
+  ask.whole = free_ || Rights().May(Right::kInspect, "*", "") ||
+              Rights().May(Right::kBackup, "*", "");
   return Allowed(ask);
 }
 
@@ -472,6 +493,13 @@ absl::StatusOr<Allowed<AskInspect>> Gate::Pass(AskInspect ask) {
   DOVETAIL_RETURN_IF_ERROR(Check(Right::kInspect, "*", ""));
   DOVETAIL_RETURN_IF_ERROR(Check(Right::kRead, object.bucket, object.key));
   return Allowed(std::move(ask));
+}
+
+KeyFilter Gate::ReadableKeys() {
+  return [free = free_, rights = Rights()](absl::string_view bucket,
+                                           absl::string_view key) {
+    return free || rights.May(Right::kRead, bucket, key);
+  };
 }
 
 bool Gate::MayReadAll() { return free_ || Rights().May(Right::kRead, "*", ""); }

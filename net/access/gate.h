@@ -21,6 +21,7 @@
 #include "crdt/command_set.h"
 #include "crdt/dot.h"
 #include "net/access/memberships.h"
+#include "net/access/request_recorder.h"
 #include "net/access/user.h"
 #include "net/client_types.h"
 #include "net/tls/identity.h"
@@ -71,11 +72,20 @@ struct ChannelCall {
   replica::Right needs = replica::Right::kWrite;
 };
 
+// Of a bucket and a key.
+using KeyFilter = std::function<bool(absl::string_view, absl::string_view)>;
+// Empties the keys that fail it.
+void HideKeys(const KeyFilter& may_read,
+              std::vector<replica::TrafficRow>& rows);
+
 // The rules as this node has them now. On the thread of the loop.
 struct Rulebook {
   std::vector<replica::RightsRule> rules;
   uint64_t version = 1;  // raised when they change
 };
+
+// What the audit line of a refusal begins with.
+inline constexpr char kRefusedLine[] = "refused: ";
 
 // Of one connection.
 class Gate {
@@ -88,6 +98,14 @@ class Gate {
        Log audit);
 
   Gate(User user, std::shared_ptr<const Rulebook> rules, Log audit);
+
+  void set_recorder(RequestRecorder recorder) {
+    recorder_ = std::move(recorder);
+  }
+  // Once for each command of a client, however often it then passes.
+  void Record(const Allowed<CommandCall>& call, const crdt::CommandSet& set) {
+    recorder_.OnCommand(who_, call->bucket, call->words, call->needs, set);
+  }
 
   // Takes the claims, expiry and key of a new token. Errors: Unauthenticated if
   // it is another user's.
@@ -140,6 +158,8 @@ class Gate {
   bool MayUse(const std::string& bucket);
   bool MayList(const std::string& bucket);
   bool MayReadAll();
+  // It keeps today's rules, and may be used on any thread.
+  KeyFilter ReadableKeys();
 
   const std::optional<IdentityName>& identity() const { return identity_; }
 
@@ -163,6 +183,8 @@ class Gate {
   absl::Status LimitLifetimes(replica::WriteRequest& write,
                               const Memberships& known);
   absl::Status Check(const replica::SchemaRequest& request);
+  absl::Status Check(const NoteBulkChange& note);
+  absl::Status CheckBackup();
   // For what rules cannot give.
   absl::Status CheckAdmin(absl::string_view act);
   absl::Status Refuse(absl::string_view what, absl::string_view remedy);
@@ -175,6 +197,7 @@ class Gate {
   const replica::AuthorId author_;  // of its writes, unless it is free
   const std::shared_ptr<const Rulebook> rules_;
   const Log audit_;
+  RequestRecorder recorder_;
   std::optional<User> user_;
   replica::RightsOf rights_;
   uint64_t version_ = 0;     // of the rules that `rights_` was made of

@@ -4,10 +4,12 @@
 
 #include "absl/strings/str_cat.h"
 #include "crdt/check.h"
+#include "crdt/codec.h"
 #include "crdt/text.h"
 #include "net/io/steady_now.h"
 #include "replica/hash.h"
 #include "replica/store/bucket_size.h"
+#include "replica/store/keys.h"
 
 namespace dovetail::net {
 namespace {
@@ -21,6 +23,48 @@ uint64_t QuotaKey(const std::string& bucket) {
 }
 
 }  // namespace
+
+absl::Status BucketMeter::Load() {
+  DOVETAIL_ASSIGN_OR_RETURN(
+      const std::optional<std::string> stored,
+      storage_.Get(replica::Family::kMeta, replica::kOverQuotaKey));
+  if (!stored) return absl::OkStatus();
+  crdt::Reader in(*stored);
+  in.ExpectVersion();
+  for (size_t left = in.Count(2); left > 0 && in.ok(); --left) {
+    const uint64_t key = in.Fixed64();
+    remembered_[key] = in.Varint();
+  }
+  absl::Status whole = in.Finish();
+  if (!whole.ok()) remembered_.clear();
+  return whole;
+}
+
+void BucketMeter::Remember(std::map<uint64_t, uint64_t> excess) {
+  remembered_ = std::move(excess);
+  std::string value;
+  crdt::Writer out(&value);
+  out.Byte(crdt::kCodecVersion);
+  out.Varint(remembered_.size());
+  for (const auto& [key, bytes] : remembered_) {
+    out.Fixed64(key);
+    out.Varint(bytes);
+  }
+  writer_.Run([this, weak = weak_from_this(), value = std::move(value)] {
+    replica::WriteBatch batch;
+    batch.set_space_use(replica::SpaceUse::kRemoval);
+    batch.Put(replica::Family::kMeta, replica::kOverQuotaKey, value);
+    const absl::Status saved =
+        storage_.Commit(batch, replica::CommitMode::kWritten);
+    if (saved.ok()) return;
+    loop_.Post([weak, saved] {
+      if (const auto self = weak.lock())
+        self->log_(
+            absl::StrCat("cannot record which buckets exceed their quotas: ",
+                         saved.message()));
+    });
+  });
+}
 
 void BucketMeter::SetBuckets(
     std::shared_ptr<const replica::BucketDefaults> buckets) {
@@ -131,18 +175,30 @@ void BucketMeter::SumOverNodes(ClusterDriver& cluster,
 
 bool BucketMeter::UpdateOverQuota() {
   std::set<std::string> over;
+  std::map<uint64_t, uint64_t> excess;
   for (const auto& [bucket, quota] : quotas_) {
+    const uint64_t key = QuotaKey(bucket);
+    const auto earlier = remembered_.find(key);
     const uint64_t bytes =
-        sums_[QuotaKey(bucket)]
-            .ScaledTo(static_cast<uint32_t>(partitions_.size()))
-            .bytes;
-    if (bytes > quota) over.insert(bucket);
+        sums_[key].partitions == 0 && earlier != remembered_.end()
+            ? earlier->second
+            : sums_[key]
+                  .ScaledTo(static_cast<uint32_t>(partitions_.size()))
+                  .bytes;
+    if (bytes > quota) {
+      over.insert(bucket);
+      // Not every change of its size is worth a write.
+      excess[key] = earlier != remembered_.end() && earlier->second > quota
+                        ? earlier->second
+                        : bytes;
+    }
     if ((bytes > quota) == over_quota_.contains(bucket)) continue;
     log_(absl::StrCat("bucket ", crdt::Word(bucket), " has about ", bytes,
                       " bytes and a quota of ", quota,
                       bytes > quota ? "; it accepts only removals"
                                     : "; it accepts writes again"));
   }
+  if (excess != remembered_) Remember(std::move(excess));
   return std::exchange(over_quota_, over) != over;
 }
 

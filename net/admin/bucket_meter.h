@@ -3,7 +3,8 @@
 // A bucket is measured when a client asks for its size. Those with a quota are
 // also measured whenever data has changed, for at most 5% of the time. Nodes
 // exchange these figures in their health reports, and each adds them up to
-// decide whether to refuse writes.
+// decide whether to refuse writes. A node remembers on its disk which buckets
+// were over their quotas, since the first figures after a start take a while.
 #ifndef DOVETAIL_NET_ADMIN_BUCKET_METER_H_
 #define DOVETAIL_NET_ADMIN_BUCKET_METER_H_
 
@@ -40,6 +41,8 @@ class BucketMeter : public std::enable_shared_from_this<BucketMeter> {
       : loop_(loop), host_(host), storage_(storage), log_(std::move(log)) {}
   ~BucketMeter() { stopping_ = true; }
 
+  // Before anything else. Errors: those of the storage.
+  absl::Status Load();
   // Passes the properties on to the shards.
   void SetBuckets(std::shared_ptr<const replica::BucketDefaults> buckets);
   // Call once a second. `commits` changes whenever the data does. Fills in
@@ -68,6 +71,7 @@ class BucketMeter : public std::enable_shared_from_this<BucketMeter> {
   // Compares the sums with the quotas. Returns whether over_quota_ has changed.
   bool UpdateOverQuota();
   void TellShards();
+  void Remember(std::map<uint64_t, uint64_t> excess);
 
   EventLoop& loop_;
   Host& host_;
@@ -77,6 +81,8 @@ class BucketMeter : public std::enable_shared_from_this<BucketMeter> {
   std::map<std::string, uint64_t> quotas_;
   std::map<uint64_t, replica::BucketSize> sums_;  // as in SafetyReport
   std::set<std::string> over_quota_;
+  // The sizes that they had when they came to be, by the keys of `sums_`.
+  std::map<uint64_t, uint64_t> remembered_;
 
   std::vector<bool> partitions_;  // of which this node has a complete copy
   bool by_slot_ = false;
@@ -88,6 +94,7 @@ class BucketMeter : public std::enable_shared_from_this<BucketMeter> {
 
   std::atomic<bool> stopping_ = false;
   ReaderPool reader_{1};
+  ReaderPool writer_{1};  // a measurement can take minutes
 };
 
 }  // namespace dovetail::net

@@ -250,16 +250,22 @@ void ShowCost(const replica::Plan& plan, const replica::Cluster& cluster,
   view.meanwhile = estimate.time;
 }
 
-absl::Status CheckRestorable(const replica::RightsTable& rights,
+absl::Status CheckRestorable(const replica::ClusterConfig& backup,
                              const replica::Cluster& cluster) {
   using replica::Feature;
+  const replica::FeatureSet enabled = cluster.config().features;
+  if (backup.buckets.Mentions(replica::BucketProperty::kAudit) &&
+      !enabled.Has(Feature::kAudit))
+    return replica::NotEnabledYet("the backup has audited buckets, which");
+  const replica::RightsTable& rights = backup.rights;
   if (rights.unused()) return absl::OkStatus();
   DOVETAIL_RETURN_IF_ERROR(cluster.CheckSupported({Feature::kPermissions}));
-  const replica::FeatureSet enabled = cluster.config().features;
   if (rights.HasUsers() && !enabled.Has(Feature::kUsers))
     return replica::NotEnabledYet("the backup has rules for end users, which");
   if (rights.HasSharing() && !enabled.Has(Feature::kSharing))
     return replica::NotEnabledYet("the backup has rules with $*, which");
+  if (rights.GrantsBackups() && !enabled.Has(Feature::kBackupPermission))
+    return replica::NotEnabledYet("the backup has rules with `backup`, which");
   return absl::OkStatus();
 }
 
@@ -385,7 +391,7 @@ absl::StatusOr<PlanView> Administer(replica::Cluster& cluster,
   } else if (const auto* restore = std::get_if<RestoreSettings>(&admin)) {
     DOVETAIL_ASSIGN_OR_RETURN(const replica::ClusterConfig backup,
                               replica::DecodeClusterConfig(restore->config));
-    DOVETAIL_RETURN_IF_ERROR(CheckRestorable(backup.rights, cluster));
+    DOVETAIL_RETURN_IF_ERROR(CheckRestorable(backup, cluster));
     cluster.Restore(backup, now);
     return PlanOf(cluster);
   } else if (const auto* mark = std::get_if<MarkRestore>(&admin)) {

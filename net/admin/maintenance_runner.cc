@@ -13,7 +13,9 @@
 #include "absl/time/time.h"
 #include "crdt/check.h"
 #include "crdt/event_set.h"
+#include "net/io/steady_now.h"
 #include "replica/shard/shard.h"
+#include "replica/store/bucket_size.h"
 
 namespace dovetail::net {
 namespace {
@@ -85,15 +87,18 @@ void MaintenanceRunner::Run(MaintenanceRequest request, Done done) {
     return ReportCopies(*ask, done);
   if (const auto* ask = std::get_if<AskBucketSizes>(&request))
     return done(ReportSizes(*ask));
-  if (!node_.maintain)
+  if (std::holds_alternative<AskTraffic>(request))
     return done(
-        absl::FailedPreconditionError("this node has no data directory"));
+        MaintenanceReply{.traffic = node_.traffic.Busiest(SteadyNow())});
+  // The gate has logged it.
+  if (std::holds_alternative<NoteBulkChange>(request))
+    return done(MaintenanceReply());
   if (waiting_.size() >= kWaitingMax)
     return done(absl::ResourceExhaustedError(
         "too many maintenance requests are waiting; try again"));
   waiting_.push_back(std::move(done));
   worker_.Run([this, weak = weak_from_this(), request = std::move(request)] {
-    node_.loop.Post([weak, reply = node_.maintain(request)] {
+    node_.loop.Post([weak, reply = RunOnDisk(request)] {
       const auto self = weak.lock();
       if (self == nullptr) return;
       const Done first = std::move(self->waiting_.front());
@@ -101,6 +106,20 @@ void MaintenanceRunner::Run(MaintenanceRequest request, Done done) {
       first(reply);
     });
   });
+}
+
+absl::StatusOr<MaintenanceReply> MaintenanceRunner::RunOnDisk(
+    const MaintenanceRequest& request) const {
+  if (const auto* list = std::get_if<ListHidden>(&request)) {
+    MaintenanceReply reply;
+    DOVETAIL_ASSIGN_OR_RETURN(
+        reply.hidden,
+        replica::ListHidden(node_.storage, list->bucket, list->prefix,
+                            list->after, kHiddenPerCall));
+    return reply;
+  }
+  if (node_.maintain) return node_.maintain(request);
+  return absl::FailedPreconditionError("this node has no data directory");
 }
 
 void MaintenanceRunner::ReportCopies(const AskCopies& ask, const Done& done) {

@@ -10,6 +10,7 @@
 #include "absl/status/statusor.h"
 #include "net/admin/bucket_meter.h"
 #include "net/host/shard_answers.h"
+#include "replica/measure/traffic_sample.h"
 
 namespace dovetail::net {
 
@@ -24,6 +25,8 @@ class MaintenanceRunner
     Host& host;
     ClusterDriver& cluster;
     BucketMeter& buckets;
+    replica::Storage& storage;
+    replica::TrafficSample& traffic;
     crdt::ActorId process;
     std::function<absl::StatusOr<MaintenanceReply>(const MaintenanceRequest&)>
         maintain;
@@ -36,6 +39,9 @@ class MaintenanceRunner
   void Run(MaintenanceRequest request, Done done);
 
  private:
+  // On the worker's thread.
+  absl::StatusOr<MaintenanceReply> RunOnDisk(
+      const MaintenanceRequest& request) const;
   void ReportCopies(const AskCopies& ask, const Done& done);
   absl::StatusOr<MaintenanceReply> ReportSizes(const AskBucketSizes& ask);
 

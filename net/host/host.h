@@ -86,6 +86,8 @@ struct HostOptions {
   // Threads for the disk reads of requests, and half as many for maintenance.
   // 16: at 500 us a read, as many reads as a shard has the CPU for.
   size_t readers_per_shard = 16;
+  // A request that takes so long is logged; zero: none is.
+  absl::Duration slow_request = absl::ZeroDuration();
 };
 
 // What one turn lets out.

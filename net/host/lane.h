@@ -19,6 +19,7 @@
 #include "net/host/lane_input.h"
 #include "net/host/lane_queue.h"
 #include "net/host/reader_pool.h"
+#include "net/host/slow_request_log.h"
 #include "net/host/syncer.h"
 #include "net/host/turn_shares.h"
 #include "net/host/waiting_deltas.h"
@@ -59,6 +60,8 @@ class Host::Lane {
         disk_(shard_, host.config_.shard.commands,
               std::bind_front(&Lane::StartPrefetch, this)),
         ring_(host.config_.ring),
+        slow_(host.config_.options.slow_request, host.config_.self,
+              host.config_.placement),
         queue_(
             {.turn_inputs_max = host.config_.options.turn_inputs_max,
              .sync_bytes = host.config_.options.turn_sync_bytes,
@@ -224,9 +227,11 @@ class Host::Lane {
       const bool slow_disk =
           !finishing_ && host_.monitor_.IsDiskSlow(now.steady);
       shard_.SetBackgroundReads(slow_disk);
+      for (const Boxed& queued : turn_) queued->held_at = now.steady;
       host_.messages_dropped_ += disk_.Schedule(
           turn_,
           {now.steady, slow_disk, host_.storage_->WritePressure(), finishing_});
+      for (const Boxed& queued : turn_) queued->released_at = now.steady;
       const size_t inputs = HandleTurn(now);
       const bool due = now.steady >= shard_.next_deadline();
       if (due) shard_.HandleTimers(now);
@@ -248,6 +253,7 @@ class Host::Lane {
 
   // Returns how many inputs it has handled.
   size_t HandleTurn(Now now) {
+    turn_began_ = now.steady;
     size_t handled = 0;
     const auto run = [&](Boxed& queued) {
       Note(*queued);
@@ -268,9 +274,12 @@ class Host::Lane {
     turn_.clear();
     return handled;
   }
+  replica::RequestWatch::Wait WaitOf(const Queued& queued) const {
+    return {queued.at, turn_began_, queued.released_at - queued.held_at};
+  }
   void Note(const Queued& queued) {
     if (const auto* request = std::get_if<ClientRequest>(&queued.input)) {
-      requests_.Begin(*request, queued.at,
+      requests_.Begin(*request, WaitOf(queued),
                       {queued.source, CostOf(queued.input)});
     } else if (const auto* peer = std::get_if<PeerInput>(&queued.input);
                peer != nullptr && replica::IsPartOfRequest(peer->message)) {
@@ -303,13 +312,19 @@ class Host::Lane {
     } else if (auto* placement = std::get_if<NewPlacement>(&input)) {
       shard_.HandlePlacement(*placement->placement, now);
       ring_ = placement->ring;
+      slow_.SetPlacement(*placement->placement);
     } else if (auto* follow = std::get_if<replica::FollowRequest>(&input)) {
       // It may be held for long, and must not take a place of requests.
       ended_.push_back({queued.source, CostOf(input)});
       shard_.HandleFollow(std::move(*follow), now);
     } else if (auto* commands = std::get_if<replica::CommandRequest>(&input)) {
-      (commands->waits ? ended_.emplace_back() : commands_[commands->id]) =
-          replica::RequestWatch::Sender{queued.source, CostOf(input)};
+      const replica::RequestWatch::Sender sender{queued.source, CostOf(input)};
+      if (commands->waits) {
+        ended_.push_back(sender);
+      } else {
+        commands_[commands->id] = {
+            {}, sender, {}, WaitOf(queued), commands->batch.bucket};
+      }
       shard_.HandleCommands(std::move(*commands), now, now.steady - queued.at);
     } else if (auto* query = std::get_if<ShardTask>(&input)) {
       queries_.push_back(std::move(*query));
@@ -331,19 +346,7 @@ class Host::Lane {
         Push(ReadDone{read(*host_.storage_)});
       });
     }
-    if (!output.replies.empty()) {
-      const absl::Duration left = SteadyNow();  // the commit took its time
-      for (const ClientReply& reply : output.replies) {
-        const auto ended = requests_.End(reply, left);
-        if (!ended) continue;
-        window_.Add(ended->took);
-        ended_.push_back(ended->sender);
-      }
-    }
-    for (const replica::CommandReply& reply : output.commands) {
-      if (auto one = commands_.extract(reply.id))
-        ended_.push_back(one.mapped());
-    }
+    NoteReplies(output);
     {
       std::lock_guard lock(mutex_);
       deltas_.DropEarlySummaries(output.messages);
@@ -365,6 +368,26 @@ class Host::Lane {
     out.commands = std::move(output.commands);
     host_.on_output_(std::move(out));
     return true;
+  }
+
+  void NoteReplies(replica::Output& output) {
+    const absl::Duration left = SteadyNow();  // the commit took its time
+    slow_.OnTurnEnded(turn_began_, left);
+    for (const ClientReply& reply : output.replies) {
+      const auto ended = requests_.End(reply, left);
+      if (!ended) continue;
+      window_.Add(ended->took);
+      ended_.push_back(ended->sender);
+      if (slow_.IsSlow(*ended)) slow_.Add(*ended, reply, output.notices);
+    }
+    for (const replica::CommandReply& reply : output.commands) {
+      auto one = commands_.extract(reply.id);
+      if (!one) continue;
+      replica::RequestWatch::Ended& ended = one.mapped();
+      ended.took = left - ended.wait.arrived;
+      ended_.push_back(ended.sender);
+      if (slow_.IsSlow(ended)) slow_.AddCommands(ended, output.notices);
+    }
   }
 
   void StartPrefetch(replica::Prefetch prefetch, Prefetched done) {
@@ -396,9 +419,11 @@ class Host::Lane {
   TurnShares<Boxed> shares_{SteadyNow};
   std::vector<ShardTask> queries_;  // for the end of the turn
   replica::RingStamp ring_;         // of the shard's placement
+  SlowRequestLog slow_;
+  absl::Duration turn_began_;
   replica::RequestWatch requests_;
   replica::RequestWindow window_;
-  absl::flat_hash_map<replica::RequestId, replica::RequestWatch::Sender>
+  absl::flat_hash_map<replica::RequestId, replica::RequestWatch::Ended>
       commands_;                          // in flight
   std::vector<absl::Duration> asked_at_;  // by peers, in this turn
   // In the last turn; the queue is to hear of them.

@@ -207,9 +207,10 @@ Input AsInput(const replica::ShardControl::Any& control) {
 
 bool TryQueueMessage(LaneQueue<Boxed>& queue, Boxed& queued) {
   using Kind = LaneQueue<Boxed>::Kind;
-  const auto& [input, bytes, at, source] = *queued;  // it stays in its box
+  const Input& input = queued->input;  // it stays in its box
+  const size_t bytes = queued->bytes;
   if (IsOfClient(input))
-    return queue.TryPushOf(source, queued, bytes, CostOf(input));
+    return queue.TryPushOf(queued->source, queued, bytes, CostOf(input));
   const auto kind = IsSync(input)     ? Kind::kSync
                     : IsAnswer(input) ? Kind::kAnswers
                                       : Kind::kRequests;

@@ -55,6 +55,9 @@ struct Queued {
   size_t bytes = 0;
   absl::Duration at;    // of requests and peers' messages: when it was queued
   uint64_t source = 0;  // if IsOfClient: whose it is
+  // From when until when the DiskScheduler has held it.
+  absl::Duration held_at = {};
+  absl::Duration released_at = {};
 };
 
 // An input has hundreds of bytes, and goes through several lines.

@@ -27,7 +27,8 @@ namespace {
 // How often a drain looks whether it is done.
 constexpr absl::Duration kDrainTick = absl::Milliseconds(5);
 // Of one identity; the others are counted.
-constexpr size_t kAuditLinesPerSecond = 10;
+constexpr size_t kRefusalsPerSecond = 10;
+constexpr size_t kChangesPerSecond = 1000;
 // How often connections are looked for that may not go on, and how long such a
 // one has to leave by itself: its client may have a new identity by now, and
 // then loses nothing.
@@ -60,7 +61,8 @@ class RpcServer::Impl final : private kj::TaskSet::ErrorHandler {
                  ClientRates(options.identity_rate),
                  loop},
         log_(loop, backend.log),
-        audit_(loop, backend.log, kAuditLinesPerSecond),
+        refusals_(loop, backend.log, kRefusalsPerSecond),
+        changes_(loop, backend.log, kChangesPerSecond),
         connections_(*this) {}
   ~Impl() { listener_.reset(); }
 
@@ -118,6 +120,8 @@ class RpcServer::Impl final : private kj::TaskSet::ErrorHandler {
              Connection::NewService new_service);
   absl::StatusOr<UserAccess> AdmitUser(Connection& connection, User user);
   Gate::Log AuditOf(Channel& channel, std::string topic);
+  Gate GateOfUser(Channel& channel, User user);
+  RequestRecorder RecorderOf(Channel& channel);
   void Refuse(absl::string_view why);
   // Closes the first connection of `by_silence` that `matches` and may be
   // closed.
@@ -143,7 +147,9 @@ class RpcServer::Impl final : private kj::TaskSet::ErrorHandler {
   EventLoop& loop_;
   Serving serving_;
   RepeatedLog log_;
-  RepeatedLog audit_;  // by identity
+  // By identity. Apart, so that nobody can hide a change behind refusals.
+  RepeatedLog refusals_;
+  RepeatedLog changes_;
   ClientShares shares_;
   ConnectionLists open_;
   kj::TaskSet connections_;
@@ -241,9 +247,8 @@ absl::StatusOr<UserAccess> RpcServer::Impl::AdmitUser(Connection& connection,
     return absl::UnavailableError("the login timed out");
   const UserOptions& options = serving_.options.users;
   const std::shared_ptr<ClientShare> share = shares_.Of(&user.name);
-  const auto gate =
-      std::make_shared<Gate>(std::move(user), serving_.backend.rules,
-                             AuditOf(connection.stream.channel(), "users"));
+  const auto gate = std::make_shared<Gate>(
+      GateOfUser(connection.stream.channel(), std::move(user)));
   DOVETAIL_RETURN_IF_ERROR(gate->CheckLogin());
   const auto own = open_.by_user.find(share.get());
   if (own != open_.by_user.end() &&
@@ -268,8 +273,7 @@ std::unique_ptr<LocalClient> RpcServer::Impl::NewLocalClient(
     Channel& channel, std::optional<User> user) {
   auto share = shares_.Of(user ? &user->name : channel.peer());
   auto gate =
-      user ? std::make_shared<Gate>(*std::move(user), serving_.backend.rules,
-                                    AuditOf(channel, "users"))
+      user ? std::make_shared<Gate>(GateOfUser(channel, *std::move(user)))
            : std::make_shared<Gate>(GateOf(channel, channel.peer()));
   return std::make_unique<LocalClient>(serving_, std::move(share),
                                        std::move(gate), channel.from());
@@ -279,15 +283,31 @@ std::unique_ptr<LocalClient> RpcServer::Impl::NewLocalClient(
 Gate::Log RpcServer::Impl::AuditOf(Channel& channel, std::string topic) {
   return [this, where = channel.from(),
           topic = std::move(topic)](const std::string& line) {
-    audit_.Say(topic, absl::StrCat("audit: ", line, " (from ", where, ")"));
+    (line.starts_with(kRefusedLine) ? refusals_ : changes_)
+        .Say(topic, absl::StrCat("audit: ", line, " (from ", where, ")"));
   };
 }
 
 Gate RpcServer::Impl::GateOf(Channel& channel, const IdentityName* identity) {
-  if (trust_ == nullptr)
-    return Gate(identity, serving_.backend.rules, [](const std::string&) {});
-  return Gate(identity, serving_.backend.rules,
-              AuditOf(channel, identity == nullptr ? "" : ToString(*identity)));
+  Gate gate(identity, serving_.backend.rules,
+            AuditOf(channel, identity == nullptr ? "" : ToString(*identity)));
+  gate.set_recorder(RecorderOf(channel));
+  return gate;
+}
+
+Gate RpcServer::Impl::GateOfUser(Channel& channel, User user) {
+  Gate gate(std::move(user), serving_.backend.rules, AuditOf(channel, "users"));
+  gate.set_recorder(RecorderOf(channel));
+  return gate;
+}
+
+// A bucket has asked for all of its lines, so they are not counted.
+RequestRecorder RpcServer::Impl::RecorderOf(Channel& channel) {
+  return {serving_.backend.records,
+          [this, where = channel.from()](const std::string& line) {
+            serving_.backend.log(
+                absl::StrCat("audit: ", line, " (from ", where, ")"));
+          }};
 }
 
 absl::Status RpcServer::Impl::Admit(const ClientShare& client, Usage usage) {

@@ -148,6 +148,8 @@ class RpcServer {
         maintain;
     // What the gates go by.
     std::shared_ptr<const Rulebook> rules = std::make_shared<Rulebook>();
+    // May be left out: requests are neither sampled nor audited.
+    std::shared_ptr<RequestRecords> records;
     // What the process has allocated, in bytes. May be left out: no budget.
     std::function<uint64_t()> memory_used;
     // One line for people.

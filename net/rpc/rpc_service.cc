@@ -345,7 +345,8 @@ class Service final : public wire::Dovetail::Server {
       return Promised<Reply>([&](auto done) {
                serving_.backend.maintain(*std::move(request), std::move(done));
              })
-          .then([context](Reply&& reply) mutable {
+          .then([context, gate = gate_](Reply&& reply) mutable {
+            if (reply.ok()) HideKeys(gate->ReadableKeys(), reply->traffic);
             EncodeMaintenanceReply(reply, context.getResults());
           });
     });

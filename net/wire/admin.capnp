@@ -424,6 +424,7 @@ struct BucketSetting {
     valueBytesMax @7 :UInt32;  # of one value or element; 0: no own limit
     ttlMs @8 :UInt64;  # of objects that a write begins; 0: for ever
     quotaBytes @9 :UInt64;  # 0: none
+    audit @10 :UInt8;  # what is logged: 0 nothing, 1 deletes, 2 all writes
   }
 }
 
@@ -510,6 +511,20 @@ struct MaintenanceRequest {
       buckets @10 :List(Data);
       ageMsMax @11 :UInt64;
     }
+    # Since 0.4.0.
+    hidden :group {
+      bucket @12 :Data;
+      prefix @13 :Data;
+      after @14 :HiddenObject;
+    }
+    bulkChange :group {
+      kind @15 :UInt8;  # 0 clear, 1 undelete, 2 rollback
+      bucket @16 :Data;
+      prefix @17 :Data;
+      finished @18 :Bool;
+      objects @19 :UInt64;
+    }
+    traffic @20 :Void;
   }
 }
 
@@ -533,11 +548,27 @@ struct MaintenanceReply {
     failure @13 :Text;
   }
   bucketSizes @14 :List(MeasuredBucket);
+  hidden @15 :List(HiddenObject);
+  traffic @16 :List(TrafficRow);
+
+  struct TrafficRow {
+    kind @0 :UInt8;  # 0 key, 1 partition, 2 bucket, 3 identity
+    name @1 :Data;
+    key @2 :Data;  # empty: the caller may not read it
+    reads @3 :Float64;  # a second
+    writes @4 :Float64;
+  }
 
   struct MeasuredBucket {
     size @0 :BucketSize;  # null: not measured yet
     fresh @1 :Bool;
   }
+}
+
+struct HiddenObject {
+  bucket @0 :Data;
+  key @1 :Data;
+  type @2 :UInt8;  # as in docs/formats.md
 }
 
 struct PartitionEvents {

@@ -51,6 +51,8 @@ void EncodeSetting(BucketProperty property, uint64_t value,
       return out.setTtlMs(value);
     case BucketProperty::kQuota:
       return out.setQuotaBytes(value);
+    case BucketProperty::kAudit:
+      return out.setAudit(static_cast<uint8_t>(value));
   }
 }
 
@@ -88,6 +90,8 @@ absl::StatusOr<std::pair<BucketProperty, uint64_t>> DecodeSetting(
       return {{BucketProperty::kTtl, in.getTtlMs()}};
     case wire::BucketSetting::QUOTA_BYTES:
       return {{BucketProperty::kQuota, in.getQuotaBytes()}};
+    case wire::BucketSetting::AUDIT:
+      return {{BucketProperty::kAudit, in.getAudit()}};
   }
   return absl::InvalidArgumentError(
       absl::StrCat("unknown bucket property ",

@@ -1,8 +1,12 @@
 #include "net/wire/maintenance_codec.h"
 
+#include <cmath>
 #include <cstdint>
+#include <optional>
+#include <string>
 
 #include "absl/strings/str_cat.h"
+#include "crdt/check.h"
 #include "crdt/limits.h"
 #include "net/wire/client_codec.h"
 #include "net/wire/guarded.h"
@@ -32,6 +36,77 @@ EventsByPartition DecodeEventsByPartition(WireEvents::Reader in) {
   return events;
 }
 
+absl::StatusOr<std::string> DecodeBucketName(capnp::Data::Reader in) {
+  if (in.size() > 0 && in.size() <= crdt::kBucketBytesMax) return AsString(in);
+  return absl::InvalidArgumentError(absl::StrCat(
+      "a bucket name must have 1 to ", crdt::kBucketBytesMax, " bytes"));
+}
+
+absl::StatusOr<std::string> DecodeKeyOrPrefix(capnp::Data::Reader in) {
+  if (in.size() <= crdt::kKeyBytesMax) return AsString(in);
+  return absl::InvalidArgumentError(absl::StrCat(
+      "a key or prefix can have at most ", crdt::kKeyBytesMax, " bytes"));
+}
+
+void EncodeHidden(const crdt::ObjectId& object,
+                  wire::HiddenObject::Builder out) {
+  out.setBucket(AsData(object.bucket));
+  out.setKey(AsData(object.key));
+  out.setType(static_cast<uint8_t>(object.type));
+}
+
+absl::StatusOr<crdt::ObjectId> DecodeHidden(wire::HiddenObject::Reader in) {
+  const std::optional<crdt::Type> type = crdt::TypeFromByte(in.getType());
+  if (!type) return absl::InvalidArgumentError("an object has an unknown type");
+  crdt::ObjectId object{"", "", *type};
+  DOVETAIL_ASSIGN_OR_RETURN(object.bucket, DecodeBucketName(in.getBucket()));
+  DOVETAIL_ASSIGN_OR_RETURN(object.key, DecodeKeyOrPrefix(in.getKey()));
+  return object;
+}
+
+absl::StatusOr<MaintenanceRequest> DecodeListHidden(
+    wire::MaintenanceRequest::Hidden::Reader in) {
+  ListHidden list;
+  DOVETAIL_ASSIGN_OR_RETURN(list.bucket, DecodeBucketName(in.getBucket()));
+  DOVETAIL_ASSIGN_OR_RETURN(list.prefix, DecodeKeyOrPrefix(in.getPrefix()));
+  if (in.hasAfter()) {
+    DOVETAIL_ASSIGN_OR_RETURN(list.after, DecodeHidden(in.getAfter()));
+  }
+  return list;
+}
+
+absl::StatusOr<MaintenanceRequest> DecodeBulkChange(
+    wire::MaintenanceRequest::BulkChange::Reader in) {
+  using Kind = NoteBulkChange::Kind;
+  if (in.getKind() > static_cast<uint8_t>(Kind::kRollBack))
+    return absl::InvalidArgumentError("unknown kind of bulk change");
+  NoteBulkChange note{static_cast<Kind>(in.getKind()), ""};
+  DOVETAIL_ASSIGN_OR_RETURN(note.bucket, DecodeBucketName(in.getBucket()));
+  DOVETAIL_ASSIGN_OR_RETURN(note.prefix, DecodeKeyOrPrefix(in.getPrefix()));
+  if (in.getFinished()) note.objects = in.getObjects();
+  return note;
+}
+
+absl::Status DecodeLists(wire::MaintenanceReply::Reader in,
+                         MaintenanceReply& reply) {
+  using replica::TrafficRow;
+  if (in.getHidden().size() > kHiddenPerCall ||
+      in.getTraffic().size() > TrafficRow::kKinds * replica::kTrafficRowsMax)
+    return absl::InvalidArgumentError("the reply has too many rows");
+  for (const auto one : in.getHidden()) {
+    DOVETAIL_ASSIGN_OR_RETURN(reply.hidden.emplace_back(), DecodeHidden(one));
+  }
+  for (const auto one : in.getTraffic()) {
+    if (one.getKind() >= TrafficRow::kKinds) continue;  // of a later release
+    if (!std::isfinite(one.getReads() + one.getWrites()))
+      return absl::InvalidArgumentError("a request rate is not a number");
+    reply.traffic.push_back({static_cast<TrafficRow::Kind>(one.getKind()),
+                             AsString(one.getName()), AsString(one.getKey()),
+                             one.getReads(), one.getWrites()});
+  }
+  return absl::OkStatus();
+}
+
 absl::StatusOr<MaintenanceRequest> DecodeAskBucketSizes(
     wire::MaintenanceRequest::BucketSizes::Reader request) {
   const auto in = request.getBuckets();
@@ -41,10 +116,8 @@ absl::StatusOr<MaintenanceRequest> DecodeAskBucketSizes(
                                                    kBucketSizesPerCall));
   AskBucketSizes ask{{}, request.getAgeMsMax()};
   for (const auto name : in) {
-    if (name.size() == 0 || name.size() > crdt::kBucketBytesMax)
-      return absl::InvalidArgumentError(absl::StrCat(
-          "a bucket name must have 1 to ", crdt::kBucketBytesMax, " bytes"));
-    ask.buckets.push_back(AsString(name));
+    DOVETAIL_ASSIGN_OR_RETURN(ask.buckets.emplace_back(),
+                              DecodeBucketName(name));
   }
   return ask;
 }
@@ -90,7 +163,22 @@ void EncodeMaintenanceRequest(const MaintenanceRequest& request,
         auto to = sizes.initBuckets(Size(ask.buckets.size()));
         for (unsigned i = 0; i < to.size(); ++i)
           to.set(i, AsData(ask.buckets[i]));
-      });
+      },
+      [&](const ListHidden& list) {
+        auto to = out.initHidden();
+        to.setBucket(AsData(list.bucket));
+        to.setPrefix(AsData(list.prefix));
+        if (list.after) EncodeHidden(*list.after, to.initAfter());
+      },
+      [&](const NoteBulkChange& note) {
+        auto to = out.initBulkChange();
+        to.setKind(static_cast<uint8_t>(note.kind));
+        to.setBucket(AsData(note.bucket));
+        to.setPrefix(AsData(note.prefix));
+        to.setFinished(note.objects.has_value());
+        to.setObjects(note.objects.value_or(0));
+      },
+      [&](const AskTraffic&) { out.setTraffic(); });
 }
 
 absl::StatusOr<MaintenanceRequest> DecodeMaintenanceRequest(
@@ -118,6 +206,12 @@ absl::StatusOr<MaintenanceRequest> DecodeMaintenanceRequest(
         return Compact{in.getCompact()};
       case Wire::BUCKET_SIZES:
         return DecodeAskBucketSizes(in.getBucketSizes());
+      case Wire::HIDDEN:
+        return DecodeListHidden(in.getHidden());
+      case Wire::BULK_CHANGE:
+        return DecodeBulkChange(in.getBulkChange());
+      case Wire::TRAFFIC:
+        return AskTraffic();
     }
     return absl::InvalidArgumentError("unknown maintenance request");
   });
@@ -147,6 +241,17 @@ void EncodeMaintenanceReply(const absl::StatusOr<MaintenanceReply>& reply,
     if (next->size) EncodeBucketSize(*next->size, to.initSize());
     to.setFresh(next++->fresh);
   }
+  auto hidden = reply->hidden.begin();
+  for (auto to : out.initHidden(Size(reply->hidden.size())))
+    EncodeHidden(*hidden++, to);
+  auto row = reply->traffic.begin();
+  for (auto to : out.initTraffic(Size(reply->traffic.size()))) {
+    to.setKind(static_cast<uint8_t>(row->kind));
+    to.setName(AsData(row->name));
+    to.setKey(AsData(row->key));
+    to.setReads(row->reads);
+    to.setWrites(row++->writes);
+  }
 }
 
 absl::StatusOr<MaintenanceReply> DecodeMaintenanceReply(
@@ -172,6 +277,7 @@ absl::StatusOr<MaintenanceReply> DecodeMaintenanceReply(
       if (one.hasSize())
         bucket = {DecodeBucketSize(one.getSize()), one.getFresh()};
     }
+    DOVETAIL_RETURN_IF_ERROR(DecodeLists(in, reply));
     return reply;
   });
 }

@@ -37,7 +37,7 @@ RightsRule DecodeRule(wire::RightsRule::Reader in) {
 absl::StatusOr<RightsRequest> DecodeChange(wire::RightsRule::Reader in,
                                            bool give) {
   RightsRule rule = DecodeRule(in);
-  if (rule.rights == 0 || rule.rights > replica::kKnownRights) {
+  if (rule.rights == 0) {
     return absl::InvalidArgumentError(absl::StrCat(
         "unknown permissions ", rule.rights, " (a newer version?)"));
   }

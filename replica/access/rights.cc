@@ -15,13 +15,14 @@
 namespace dovetail::replica {
 namespace {
 
-constexpr std::array<std::pair<absl::string_view, Right>, 6> kNames = {
+constexpr std::array<std::pair<absl::string_view, Right>, 7> kNames = {
     {{"read", Right::kRead},
      {"write", Right::kWrite},
      {"delete", Right::kDelete},
      {"list", Right::kList},
      {"buckets", Right::kBuckets},
-     {"inspect", Right::kInspect}}};
+     {"inspect", Right::kInspect},
+     {"backup", Right::kBackup}}};
 
 bool IsAbout(const RightsPlace& place, absl::string_view who) {
   if (place.who == who) return true;
@@ -55,8 +56,11 @@ absl::Status CheckUserPlace(const RightsPlace& place, absl::string_view name) {
 }  // namespace
 
 std::string RightsText(RightsMask rights) {
-  if ((rights & kAllRights) == kAllRights) return "all";
   std::vector<absl::string_view> names;
+  if ((rights & kAllRights) == kAllRights) {
+    names.emplace_back("all");
+    rights = static_cast<RightsMask>(rights & ~kAllRights);
+  }
   for (const auto& [name, right] : kNames) {
     if ((rights & static_cast<RightsMask>(right)) != 0) names.push_back(name);
   }
@@ -64,9 +68,12 @@ std::string RightsText(RightsMask rights) {
 }
 
 absl::StatusOr<RightsMask> ParseRights(absl::string_view text) {
-  if (text == "all") return kAllRights;
   RightsMask rights = 0;
   for (const absl::string_view word : absl::StrSplit(text, ',')) {
+    if (word == "all") {
+      rights |= kAllRights;
+      continue;
+    }
     const auto known =
         std::find_if(kNames.begin(), kNames.end(),
                      [word](const auto& one) { return one.first == word; });
@@ -74,7 +81,7 @@ absl::StatusOr<RightsMask> ParseRights(absl::string_view text) {
       return absl::InvalidArgumentError(
           absl::StrCat(crdt::QuoteJson(word),
                        " is not one of read, write, delete, list, buckets, "
-                       "inspect, all"));
+                       "inspect, backup, all"));
     }
     rights |= static_cast<RightsMask>(known->second);
   }

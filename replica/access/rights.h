@@ -30,11 +30,16 @@ enum class Right : uint8_t {
   kBuckets = 16,  // what buckets say for requests that leave it unsaid
   kInspect = 32,  // what nodes hold and do, without keys; with bucket `*` only
   kConnect = 64,  // everybody has it until he is denied
+  kBackup = 128,  // making backups; with bucket `*` only
 };
 using RightsMask = uint8_t;
-inline constexpr RightsMask kAllRights = 63;  // that a rule can give
-inline constexpr RightsMask kKnownRights = 127;
+inline constexpr RightsMask kAllRights =
+    63;  // what `all` gives, which excludes kBackup
 inline constexpr RightsMask kUserRights = 15;  // that it can give to end users
+
+constexpr bool HasBackup(RightsMask rights) {
+  return (rights & static_cast<RightsMask>(Right::kBackup)) != 0;
+}
 
 // "read,write"; "all"; "none".
 std::string RightsText(RightsMask rights);

@@ -559,6 +559,9 @@ absl::Status Cluster::ChangeRights(const RightsChange& change, uint64_t wall_ms,
     return NotEnabledYet("rules for end users");
   if (NeedsSharing(change.place) && !told_features_.Has(Feature::kSharing))
     return NotEnabledYet("rules with $*");
+  if (change.give && HasBackup(change.rights) &&
+      !told_features_.Has(Feature::kBackupPermission))
+    return NotEnabledYet("rules with `backup`");
   DOVETAIL_RETURN_IF_ERROR(config_.rights.Change(
       AuthorFor(config_.rights.seen()).id, wall_ms, change));
   OnChanged(/*new_ring=*/false, std::nullopt, now);

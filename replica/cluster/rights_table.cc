@@ -64,6 +64,11 @@ bool RightsTable::HasSharing() const {
   });
 }
 
+bool RightsTable::GrantsBackups() const {
+  return std::ranges::any_of(
+      records_, [](const auto& record) { return HasBackup(record.second); });
+}
+
 void RightsTable::DropPlace(const RightsPlace& place) {
   std::erase_if(records_, [&](const auto& record) {
     return record.first.first == place;
@@ -91,6 +96,13 @@ absl::Status RightsTable::Change(NodeId node, uint64_t wall_ms,
   DOVETAIL_RETURN_IF_ERROR(CheckRightsPlace(change.place));
   if (change.give && IsAboutUsers(change.place))
     DOVETAIL_RETURN_IF_ERROR(CheckUserGrant(change));
+  if (change.give && HasBackup(change.rights) &&
+      (IsAboutUsers(change.place) || change.place.bucket != "*" ||
+       !change.place.prefix.empty())) {
+    return absl::InvalidArgumentError(
+        "a backup has all buckets, so `backup` can be granted only on '*', "
+        "without a prefix, and not to end users");
+  }
   RightsMask rights = RightsAtFirst(change.place);
   const std::vector<RightsRule> rules = Rules();
   const auto rule = std::find_if(
@@ -107,8 +119,11 @@ absl::Status RightsTable::Change(NodeId node, uint64_t wall_ms,
     }
   }
   DropPlace(change.place);
-  const auto mask = static_cast<RightsMask>(
-      change.give ? rights | change.rights : rights & ~change.rights);
+  auto mask = static_cast<RightsMask>(change.give ? rights | change.rights
+                                                  : rights & ~change.rights);
+  // Who revokes `all` means to leave no way to the data.
+  if (!change.give && (change.rights & kAllRights) == kAllRights)
+    mask &= static_cast<RightsMask>(~static_cast<RightsMask>(Right::kBackup));
   records_.emplace(Key{change.place, stamp}, mask);
   seen_.Add(stamp);
   return absl::OkStatus();
@@ -167,7 +182,6 @@ RightsTable ReadRights(crdt::Reader& in) {
     if (in.ok() && !CheckRightsPlace(key.first).ok()) {
       in.Fail("invalid identity or scope in permission rule");
     }
-    if (rights > kKnownRights) in.Fail("unknown permissions");
     if (i > 0 && key <= table.records_.rbegin()->first) {
       in.Fail("rules are out of order");
     }

@@ -52,6 +52,8 @@ class RightsTable {
   bool HasUsers() const;
   // Whether it needs Feature::kSharing.
   bool HasSharing() const;
+  // Whether it needs Feature::kBackupPermission.
+  bool GrantsBackups() const;
   // Nothing was ever in it.
   bool unused() const { return seen_.empty(); }
   const SeenStamps& seen() const { return seen_; }

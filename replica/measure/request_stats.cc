@@ -1,6 +1,7 @@
 #include "replica/measure/request_stats.h"
 
 #include <algorithm>
+#include <utility>
 #include <variant>
 
 #include "absl/strings/ascii.h"
@@ -108,21 +109,35 @@ void RequestCounts::Add(const RequestCounts& other) {
   }
 }
 
-void RequestWatch::Begin(const ClientRequest& request, absl::Duration arrived,
+void RequestWatch::Begin(const ClientRequest& request, const Wait& wait,
                          const Sender& sender) {
-  const UnderWay its{arrived, KindOf(request), LevelClassOf(request), sender};
-  DOVETAIL_CHECK(under_way_.insert({request.id, its}).second);
+  const auto [at, is_new] = under_way_.try_emplace(request.id);
+  DOVETAIL_CHECK(is_new);
+  UnderWay& its = at->second;
+  its.level = LevelClassOf(request);
+  its.ended.sender = sender;
+  its.ended.kind = KindOf(request);
+  its.ended.wait = wait;
+  if (const auto* read = std::get_if<ReadRequest>(&request.body)) {
+    its.ended.bucket = read->spec.object.bucket;
+  } else if (const auto* list = std::get_if<ListRequest>(&request.body)) {
+    its.ended.bucket = list->bucket;
+  } else if (const auto& all = std::get<WriteRequest>(request.body).operations;
+             !all.empty()) {
+    its.ended.bucket = all.front().object.bucket;
+  }
 }
 
 std::optional<RequestWatch::Ended> RequestWatch::End(const ClientReply& reply,
                                                      absl::Duration left) {
   const auto it = under_way_.find(reply.id);
   if (it == under_way_.end()) return std::nullopt;
-  const UnderWay was = it->second;
+  Ended ended = std::move(it->second.ended);
+  ended.took = left - ended.wait.arrived;
+  counts_.Count(ended.kind, it->second.level, OutcomeOf(reply.body.status()),
+                ended.took);
   under_way_.erase(it);
-  counts_.Count(was.kind, was.level, OutcomeOf(reply.body.status()),
-                left - was.arrived);
-  return Ended{left - was.arrived, was.sender};
+  return ended;
 }
 
 }  // namespace dovetail::replica

@@ -99,14 +99,27 @@ class RequestWatch {
     uint64_t source = 0;
     uint64_t operations = 1;
   };
+  // Before the shard got it.
+  struct Wait {
+    absl::Duration arrived;
+    absl::Duration began;     // its turn
+    absl::Duration for_disk;  // for its rows to be read, or for a write stall
+  };
   struct Ended {
     absl::Duration took;
     Sender sender;
+    RequestKind kind{};
+    Wait wait = {};
+    std::string bucket = {};
   };
 
   // Requires: no other one of that id is under way.
-  void Begin(const ClientRequest& request, absl::Duration arrived,
+  void Begin(const ClientRequest& request, const Wait& wait,
              const Sender& sender);
+  void Begin(const ClientRequest& request, absl::Duration arrived,
+             const Sender& sender) {
+    Begin(request, Wait{arrived, arrived, {}}, sender);
+  }
   // Replies to what did not begin here are not counted.
   std::optional<Ended> End(const ClientReply& reply, absl::Duration left);
 
@@ -115,10 +128,8 @@ class RequestWatch {
 
  private:
   struct UnderWay {
-    absl::Duration arrived;
-    RequestKind kind{};
+    Ended ended;
     LevelClass level{};
-    Sender sender;
   };
   absl::flat_hash_map<RequestId, UnderWay> under_way_;
   RequestCounts counts_;

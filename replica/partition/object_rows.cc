@@ -427,6 +427,12 @@ absl::Status ObjectRows::StoreLeaf(
   DOVETAIL_MARK_IF("index: an object with hidden leaves appears again",
                    was.visible == 0 && header.visible > 0 && count_before > 0);
   WriteIndex(at, was);
+  const bool is_hidden = header.count > 0 && header.visible == 0;
+  if (has_sums_ && MayKeepRemovals(object.type) &&
+      is_hidden != (count_before > 0 && was.visible == 0)) {
+    is_hidden ? rows_.PutOther(Family::kIndex, HiddenKey(object), "")
+              : rows_.DeleteOther(Family::kIndex, HiddenKey(object));
+  }
   at.changes = rows_.changes();
   return absl::OkStatus();
 }

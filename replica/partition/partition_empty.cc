@@ -144,6 +144,8 @@ absl::StatusOr<std::vector<std::string>> Partition::EmptyRange(
     DOVETAIL_ASSIGN_OR_RETURN(const ParsedRowKey parsed, ParseRowKey(key));
     if (parsed.header) {
       store_.DeleteOther(Family::kIndex, IndexKey(parsed.object));
+      if (MayKeepRemovals(parsed.object.type))
+        store_.DeleteOther(Family::kIndex, HiddenKey(parsed.object));
       DeleteIndexEntries(rows_.objects(), parsed.object);
     }
     store_.Delete(key);

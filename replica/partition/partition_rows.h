@@ -110,7 +110,8 @@ class PartitionRows {
                                                    uint64_t rows,
                                                    bool with_index = true);
   // Rewrites the rows of `slice` that predate a feature: adds check bytes, and
-  // makes long leaves wide. Returns whether there were any. Requires: the last
+  // makes long leaves wide. Returns whether there were any. It also adds the
+  // missing entries of hidden objects. Requires: the last
   // FindDamage has just found `slice` intact.
   absl::StatusOr<bool> UpgradeRows(const KeyRange& slice);
   // Writes the missing entries of its documents in secondary indexes. Requires:
@@ -229,6 +230,7 @@ class PartitionRows {
   // By NoteCounters, since the last FindDamage began.
   std::set<std::pair<crdt::ObjectId, crdt::Path>> wide_seen_;
   std::set<std::pair<crdt::ObjectId, crdt::Path>> long_seen_;
+  std::set<std::string> hidden_seen_;  // their entries
   bool lacks_check_bytes_ = false;
 };
 

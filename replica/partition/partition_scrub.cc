@@ -115,6 +115,9 @@ absl::Status PartitionRows::RestoreIndexEntries(const KeyRange& slice) {
 void PartitionRows::NoteCounters(const FoundRow& row) {
   if (objects_.writes_check_bytes() && MissingCheckByte(row))
     lacks_check_bytes_ = true;
+  if (row.header && row.decoded.visible == 0 &&
+      MayKeepRemovals(row.object->type))
+    hidden_seen_.insert(HiddenKey(*row.object));
   for (const auto& [path, leaf] : row.leaves) {
     NoteReset(*row.object, path, crdt::ResetEntries(leaf), row.entry);
     if (row.entry || crdt::TotalOf(leaf) != nullptr) {
@@ -165,6 +168,11 @@ absl::Status PartitionRows::AddCheckBytes(const KeyRange& slice) {
 }
 
 absl::StatusOr<bool> PartitionRows::UpgradeRows(const KeyRange& slice) {
+  for (const std::string& entry : std::exchange(hidden_seen_, {})) {
+    // After an error the storage reports the table.
+    if (!storage_.Get(Family::kIndex, entry).value_or(""))
+      rows_.PutOther(Family::kIndex, entry, "");
+  }
   if (!lacks_check_bytes_ && long_seen_.empty()) return false;
   if (lacks_check_bytes_) DOVETAIL_RETURN_IF_ERROR(AddCheckBytes(slice));
   for (const auto& [object, path] : std::exchange(long_seen_, {})) {
@@ -226,6 +234,7 @@ absl::StatusOr<std::vector<KeyRange>> PartitionRows::FindDamage(
   };
   wide_seen_.clear();
   long_seen_.clear();
+  hidden_seen_.clear();
   lacks_check_bytes_ = false;
   const uint32_t first = place.leaf;
   std::vector<KeyRange> damaged;

@@ -150,6 +150,27 @@ absl::Status CheckValueSize(const BucketDefaults& buckets,
                                 : CheckNewValue(bucket, found->second, bytes);
 }
 
+absl::Status CheckNewRemovals(const BucketDefaults& buckets,
+                              Partition& partition, const WriteRequest& write) {
+  if (write.offline && write.offline->was_refused) return absl::OkStatus();
+  for (const crdt::Operation& one : write.operations) {
+    if (one.verb != crdt::Verb::kRemove ||
+        one.target_type() != crdt::Type::kRemoveSet)
+      continue;
+    const auto bucket = buckets.find(one.object.bucket);
+    if (bucket == buckets.end() || !bucket->second.over_quota) continue;
+    const crdt::Path set = crdt::Path::OfFields(one.fields);
+    for (const std::string& element : one.elements) {
+      DOVETAIL_ASSIGN_OR_RETURN(
+          const crdt::Leaf held,
+          partition.rows().objects().Get(one.object, set.Element(element)));
+      if (held.empty())
+        return CheckNewValue(bucket->first, bucket->second, element.size());
+    }
+  }
+  return absl::OkStatus();
+}
+
 absl::Status ApplyBucketDefaults(const ShardCore& core,
                                  ClientRequest& request) {
   if (core.buckets->empty()) return absl::OkStatus();

@@ -24,6 +24,12 @@ absl::Status CheckValueSize(const BucketDefaults& buckets,
 absl::Status CheckValueSize(const BucketDefaults& buckets,
                             const std::string& bucket, size_t bytes);
 
+// A removal from an rwset stays stored, so one of an element that was never
+// added is new data. Errors: ResourceExhausted if its bucket is over its quota;
+// those of reading the partition.
+absl::Status CheckNewRemovals(const BucketDefaults& buckets,
+                              Partition& partition, const WriteRequest& write);
+
 // For the levels that neither the request nor its bucket sets.
 inline void ApplyLocalDefaults(const ShardOptions& node,
                                RequestOptions& options) {

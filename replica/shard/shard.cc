@@ -185,6 +185,9 @@ void Shard::State::Coordinate(ClientRequest&& request, PartitionId partition,
 }
 
 void Shard::State::StartWrite(SessionWait::Write write, Now now) {
+  const absl::Status fits =
+      CheckNewRemovals(*core.buckets, core.Get(write.partition), write.request);
+  if (!fits.ok()) return core.Reply(write.id, fits);
   if (crdt::HasConditions(write.request.operations)) {
     return conditions.Enqueue(
         {write.id, write.options, std::move(write.request)}, write.partition);

@@ -7,6 +7,7 @@
 #include <memory>
 
 #include "absl/status/status.h"
+#include "absl/strings/str_cat.h"
 #include "absl/strings/string_view.h"
 #include "crdt/check.h"
 #include "replica/hash.h"
@@ -24,20 +25,35 @@ constexpr uint64_t kSampledBytesMax = 256 << 20;
 // measurements agree.
 using ObjectSample = std::map<uint64_t, std::string>;
 
+// `under` is empty for the listed objects.
+absl::Status ScanObjects(
+    Storage& storage, absl::string_view under, const KeyRange& range,
+    absl::FunctionRef<bool(absl::string_view, const crdt::ObjectId&)> visit) {
+  absl::Status damage;
+  DOVETAIL_RETURN_IF_ERROR(storage.Scan(
+      Family::kIndex, absl::StrCat(under, range.begin),
+      absl::StrCat(under, range.end),
+      [&](absl::string_view key, absl::string_view) {
+        key.remove_prefix(under.size());
+        const absl::StatusOr<crdt::ObjectId> object = ParseIndexKey(key);
+        damage = object.status();
+        return damage.ok() && visit(key, *object);
+      }));
+  return damage;
+}
+
 absl::StatusOr<uint64_t> CountAndSample(Storage& storage,
+                                        absl::string_view under,
                                         const BucketSizeRequest& request,
                                         absl::FunctionRef<bool()> stop,
                                         ObjectSample& sample) {
   const auto partitions = static_cast<uint32_t>(request.partitions.size());
   const KeyRange range = IndexRange(request.bucket, "");
   uint64_t objects = 0;
-  absl::Status damage;
-  const auto visit = [&](absl::string_view key, absl::string_view) {
-    const absl::StatusOr<crdt::ObjectId> object = ParseIndexKey(key);
-    damage = object.status();
-    if (!damage.ok() || stop()) return false;
+  const auto visit = [&](absl::string_view key, const crdt::ObjectId& object) {
+    if (stop()) return false;
     const PartitionId partition =
-        PartitionOf(object->bucket, object->key, partitions, request.by_slot);
+        PartitionOf(object.bucket, object.key, partitions, request.by_slot);
     if (!request.partitions[Index(partition)]) return true;
     ++objects;
     const uint64_t rank = HashBytes(key).low;
@@ -45,27 +61,21 @@ absl::StatusOr<uint64_t> CountAndSample(Storage& storage,
       if (rank >= sample.rbegin()->first) return true;
       sample.erase(std::prev(sample.end()));
     }
-    sample[rank] = MakeObjectKey(*object, partition, partitions).prefix;
+    sample[rank] = MakeObjectKey(object, partition, partitions).prefix;
     return true;
   };
-  DOVETAIL_RETURN_IF_ERROR(
-      storage.Scan(Family::kIndex, range.begin, range.end, visit));
-  DOVETAIL_RETURN_IF_ERROR(damage);
+  DOVETAIL_RETURN_IF_ERROR(ScanObjects(storage, under, range, visit));
   return objects;
 }
 
-}  // namespace
-
-absl::StatusOr<BucketSize> MeasureBucket(Storage& storage,
-                                         const BucketSizeRequest& request,
-                                         absl::FunctionRef<bool()> stop) {
-  const std::unique_ptr<Storage> view = storage.View(ReadMode::kBackground);
+absl::StatusOr<BucketSize> MeasureObjects(Storage& storage,
+                                          absl::string_view under,
+                                          const BucketSizeRequest& request,
+                                          absl::FunctionRef<bool()> stop) {
   BucketSize size;
-  size.partitions =
-      static_cast<uint64_t>(std::ranges::count(request.partitions, true));
   ObjectSample sample;
-  DOVETAIL_ASSIGN_OR_RETURN(size.objects,
-                            CountAndSample(*view, request, stop, sample));
+  DOVETAIL_ASSIGN_OR_RETURN(
+      size.objects, CountAndSample(storage, under, request, stop, sample));
   uint64_t read = 0;
   uint64_t largest = 0;
   for (const auto& [rank, prefix] : sample) {
@@ -74,11 +84,11 @@ absl::StatusOr<BucketSize> MeasureBucket(Storage& storage,
       break;
     uint64_t bytes = 0;
     DOVETAIL_RETURN_IF_ERROR(
-        view->Scan(Family::kRows, prefix, RangeEnd(prefix),
-                   [&](absl::string_view key, absl::string_view value) {
-                     bytes += key.size() + value.size();
-                     return !stop();
-                   }));
+        storage.Scan(Family::kRows, prefix, RangeEnd(prefix),
+                     [&](absl::string_view key, absl::string_view value) {
+                       bytes += key.size() + value.size();
+                       return !stop();
+                     }));
     ++read;
     size.bytes += bytes;
     largest = std::max(largest, bytes);
@@ -88,6 +98,39 @@ absl::StatusOr<BucketSize> MeasureBucket(Storage& storage,
   if (read > 1)
     size.bytes += (size.objects - read) * ((size.bytes - largest) / (read - 1));
   return size;
+}
+
+}  // namespace
+
+absl::StatusOr<BucketSize> MeasureBucket(Storage& storage,
+                                         const BucketSizeRequest& request,
+                                         absl::FunctionRef<bool()> stop) {
+  const std::unique_ptr<Storage> view = storage.View(ReadMode::kBackground);
+  DOVETAIL_ASSIGN_OR_RETURN(BucketSize size,
+                            MeasureObjects(*view, "", request, stop));
+  DOVETAIL_ASSIGN_OR_RETURN(
+      const BucketSize hidden,
+      MeasureObjects(*view, kHiddenPrefix, request, stop));
+  size.bytes += hidden.bytes;
+  size.partitions =
+      static_cast<uint64_t>(std::ranges::count(request.partitions, true));
+  return size;
+}
+
+absl::StatusOr<std::vector<crdt::ObjectId>> ListHidden(
+    Storage& storage, const std::string& bucket, const std::string& prefix,
+    const std::optional<crdt::ObjectId>& after, size_t max) {
+  KeyRange range = IndexRange(bucket, prefix);
+  if (after) range.begin = std::max(range.begin, IndexKey(*after) + '\0');
+  std::vector<crdt::ObjectId> objects;
+  if (range.begin >= range.end) return objects;
+  DOVETAIL_RETURN_IF_ERROR(
+      ScanObjects(*storage.View(ReadMode::kBackground), kHiddenPrefix, range,
+                  [&](absl::string_view, const crdt::ObjectId& object) {
+                    objects.push_back(object);
+                    return objects.size() < max;
+                  }));
+  return objects;
 }
 
 }  // namespace dovetail::replica

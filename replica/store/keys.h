@@ -158,6 +158,7 @@ std::string ActorPrefix();
 std::string ClockKey(uint32_t shard);
 std::string ClockPrefix();
 std::string ScrubPositionKey(uint32_t shard);
+inline constexpr char kOverQuotaKey[] = "nq";
 std::string LostIndexKey(PartitionId partition);
 std::string SecondaryIndexesKey(PartitionId partition);
 std::string UnrecordedKey(PartitionId partition);
@@ -198,6 +199,18 @@ std::string IndexKey(const crdt::ObjectId& object);
 // The index keys of `bucket` whose key starts with `prefix`.
 KeyRange IndexRange(absl::string_view bucket, absl::string_view prefix);
 absl::StatusOr<crdt::ObjectId> ParseIndexKey(absl::string_view key);
+
+// The removals of an rwset stay stored, so an rwset or map can take much space
+// and show nothing. Such a hidden object has an empty entry under this prefix
+// and its index key. Earlier releases ignore these entries, so one can be
+// stale.
+inline constexpr absl::string_view kHiddenPrefix{"\0\0", 2};
+constexpr bool MayKeepRemovals(crdt::Type type) {
+  return type == crdt::Type::kRemoveSet || type == crdt::Type::kMap;
+}
+inline std::string HiddenKey(const crdt::ObjectId& object) {
+  return std::string(kHiddenPrefix) + IndexKey(object);
+}
 
 void AppendBigEndian(std::string& out, uint64_t value, int bytes);
 uint64_t ReadBigEndian(absl::string_view bytes);

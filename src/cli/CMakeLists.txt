@@ -1,4 +1,5 @@
 add_library(dovetail_cli STATIC
+  bucket_text.cc
   caller.cc
   cluster_job.cc
   command_line.cc

@@ -222,6 +222,8 @@ absl::StatusOr<net::MaintenanceReply> Client::Maintain(
       /*ends_with_node=*/true);
 }
 
+absl::StatusOr<net::Hello> Client::Identify() { return impl_->Hello(); }
+
 std::string Client::node() const { return impl_->node(); }
 
 void Client::Submit(Operation operation, const CallOptions& options,

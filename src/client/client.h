@@ -203,6 +203,8 @@ class Client {
   // there.
   absl::StatusOr<net::MaintenanceReply> Maintain(
       const net::MaintenanceRequest& request);
+  // Who that node is. Unlike Status(), it needs no permission.
+  absl::StatusOr<net::Hello> Identify();
   // "127.0.0.1:7101": the node that listings and inspection go to, or last did.
   std::string node() const;
 

@@ -78,12 +78,12 @@ absl::StatusOr<std::unique_ptr<Client>> ConnectToMember(
   options.route = false;
   DOVETAIL_ASSIGN_OR_RETURN(
       auto client, ConnectOrUseLoopback(member.client_address, options));
-  DOVETAIL_ASSIGN_OR_RETURN(const NodeStatus status, client->Status());
-  const bool names_itself = status.id != replica::NodeId{};
-  if (!names_itself || status.id == member.id) return client;
+  DOVETAIL_ASSIGN_OR_RETURN(const net::Hello hello, client->Identify());
+  const bool names_itself = hello.node != replica::NodeId{};
+  if (!names_itself || hello.node == member.id) return client;
   return absl::UnavailableError(absl::StrCat(
       "its address ", member.client_address, " leads to another node, ",
-      status.name, "; correct its `advertise` setting"));
+      hello.node_name, "; correct its `advertise` setting"));
 }
 
 absl::StatusOr<net::MaintenanceReply> MemberClient::Maintain(

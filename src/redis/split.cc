@@ -67,6 +67,7 @@ absl::StatusOr<Pieces> Split(const CommandRow& row, Words words,
         net::Allowed<net::CommandCall> call,
         backend.gate().Pass(
             {bucket, std::move(its_words), RightsFor(row.effect)}, Commands()));
+    backend.gate().Record(call, Commands());
     pieces.each.push_back({partition, std::move(call)});
   }
   return pieces;

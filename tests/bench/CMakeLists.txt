@@ -8,7 +8,7 @@ target_link_libraries(dovetail-micro PRIVATE
   dovetail_replica_rocks dovetail_flags benchmark::benchmark)
 add_executable(dovetail-count count.cc)
 target_link_libraries(dovetail-count PRIVATE
-  dovetail_peer_codec dovetail_redis_commands dovetail_replica_rocks
+  dovetail_net dovetail_redis_commands dovetail_replica_rocks
   dovetail_crc32c dovetail_flags)
 # What the server runs, it runs with jemalloc.
 if(NOT DOVETAIL_SANITIZE)

@@ -20,6 +20,7 @@
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_join.h"
 #include "crdt/check.h"
+#include "net/access/request_recorder.h"
 #include "net/wire/client_codec.h"
 #include "net/wire/cut_frames.h"
 #include "net/wire/frame.h"
@@ -177,6 +178,16 @@ Call MakeCall(const std::string& name, size_t keys, size_t first) {
   return call;
 }
 
+// Under Callgrind so few requests come each second that most are sampled, so
+// the counts are an upper bound.
+std::shared_ptr<net::RequestRecords> NewRecords() {
+  auto records = std::make_shared<net::RequestRecords>();
+  records->partition_of = [](absl::string_view bucket, absl::string_view key) {
+    return replica::PartitionOf(bucket, key, kPartitions, true);
+  };
+  return records;
+}
+
 // Clients talk to the first.
 class ThreeNodes {
  public:
@@ -235,6 +246,7 @@ class ThreeNodes {
         net::DecodeExecute(message.getRoot<net::wire::ExecuteRequest>())
             .value();
     for (auto& operation : decoded.operations) {
+      recorder_.OnOperation("client/web", operation.value());
       std::visit(
           [&](auto& body) {
             nodes_[0].shard->HandleRequest({replica::RequestId{++submitted_},
@@ -253,6 +265,8 @@ class ThreeNodes {
       request.batch.bucket = replica::RedisBucket(0);
       request.partition = replica::PartitionOf(
           request.batch.bucket, words->value()[1], kPartitions, true);
+      recorder_.OnCommand("client/web", request.batch.bucket, **words,
+                          replica::kAllRights, redis::Commands());
       request.batch.commands.push_back(**std::move(words));
       nodes_[0].shard->HandleCommands(std::move(request), now_);
     }
@@ -308,6 +322,7 @@ class ThreeNodes {
   replica::Now now_{absl::ZeroDuration(), 1'700'000'000'000};
   std::array<Node, kNodes> nodes_;
   redis::RespParser parser_;
+  net::RequestRecorder recorder_{NewRecords(), nullptr};
   std::vector<net::ClientResult> results_;
   uint64_t submitted_ = 0;
   uint64_t succeeded_ = 0;

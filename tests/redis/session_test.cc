@@ -98,7 +98,8 @@ class Desk final : public Backend {
     return facts;
   }
 
-  net::Gate open_gate{nullptr, std::make_shared<net::Rulebook>(), nullptr};
+  net::Gate open_gate{nullptr, std::make_shared<net::Rulebook>(),
+                      [](const std::string&) {}};
   replica::FeatureSet opened_for = replica::kRedisFeatures;
   bool stranger = false;
   bool woken = false;

@@ -19,7 +19,7 @@ namespace dovetail::cli {
 namespace {
 
 // A copy to another disk can take days, so the command waits for as long as the
-// node responds to status requests.
+// node responds to other requests.
 constexpr absl::Duration kCreateTimeout = absl::Hours(14 * 24);
 constexpr absl::Duration kBackupProbePeriod = absl::Seconds(30);
 constexpr int kBackupProbesMissedMax = 20;
@@ -51,7 +51,7 @@ absl::StatusOr<BackupMade> MakeAt(const net::ClusterMember& member,
       caller.join();
       return made.get();
     }
-    missed = probe->Status().ok() ? 0 : missed + 1;
+    missed = probe->Identify().ok() ? 0 : missed + 1;
     progress << member.name
              << (missed == 0 ? ": still writing the backup"
                              : ": not responding")

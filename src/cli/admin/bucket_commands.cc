@@ -1,6 +1,7 @@
 #include "src/cli/admin/bucket_commands.h"
 
 #include <CLI/CLI.hpp>
+#include <algorithm>
 #include <cstdint>
 #include <map>
 #include <memory>
@@ -10,12 +11,12 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_join.h"
 #include "absl/time/time.h"
 #include "crdt/text.h"
 #include "replica/cluster/cluster_config.h"
 #include "src/cli/admin/regions.h"
 #include "src/cli/admin/space_commands.h"
+#include "src/cli/bucket_text.h"
 #include "src/cli/forms.h"
 #include "src/cli/help.h"
 
@@ -24,42 +25,10 @@ namespace {
 
 using replica::BucketProperty;
 
-struct Row {
-  const char* name;
-  std::string value;  // "default": nothing said
-};
-
-std::vector<Row> RowsOf(const BucketSettings& settings) {
-  const BucketProperties is = replica::PropertiesOf(settings);
-  const auto quorums = [](Quorums value) {
-    if (value == Quorums::kDefault) return "default";
-    return value == Quorums::kStrict ? "strict" : "sloppy";
-  };
-  const auto durability = [](std::optional<Durability> value) {
-    if (!value) return "default";
-    return *value == Durability::kFsync ? "fsync" : "wal";
-  };
-  return {
-      {"r", replica::ToString(is.read)},
-      {"w", replica::ToString(is.write)},
-      {"quorums", quorums(is.quorums)},
-      {"durability", durability(is.durability)},
-      {"timeout", is.timeout == absl::ZeroDuration()
-                      ? "default"
-                      : absl::FormatDuration(is.timeout)},
-      {"value_bytes_max",
-       is.value_bytes_max == 0 ? "default" : absl::StrCat(is.value_bytes_max)},
-      {"ttl", is.ttl_ms == 0 ? "default"
-                             : absl::FormatDuration(absl::Milliseconds(
-                                   static_cast<int64_t>(is.ttl_ms)))},
-      {"quota", is.quota_bytes == 0 ? "default" : absl::StrCat(is.quota_bytes)},
-  };
-}
-
 Json ViewJson(const BucketView& view) {
   Json json = {{"bucket", view.bucket}, {"configured", view.configured}};
   Json properties = Json::object();
-  for (const Row& row : RowsOf(view.settings)) {
+  for (const PropertyRow& row : RowsOf(view.settings)) {
     if (row.value != "default") properties[row.name] = row.value;
   }
   json["properties"] = properties;
@@ -70,12 +39,7 @@ Json ViewJson(const BucketView& view) {
 // One line: what is not default.
 std::string ViewText(const BucketView& view) {
   if (!view.configured) return "(no properties)";
-  std::vector<std::string> words;
-  for (const Row& row : RowsOf(view.settings)) {
-    if (row.value == "default") continue;
-    words.push_back(absl::StrCat(row.name, "=", row.value));
-  }
-  return words.empty() ? "(all default)" : absl::StrJoin(words, " ");
+  return PropertiesText(view.settings);
 }
 
 Exit RunBucketChange(Client& client, const BucketRequest& request,
@@ -130,7 +94,7 @@ Exit RunBucketDescribe(Client& client, const std::string& bucket,
              << (view.configured ? ""
                                  : ": no properties; the nodes' defaults apply")
              << "\n";
-  for (const Row& row : RowsOf(view.settings)) {
+  for (const PropertyRow& row : RowsOf(view.settings)) {
     output.out << "  " << row.name << " " << row.value << "\n";
   }
   output.out << "  replicas " << ring->replicas << " (N, set by the ring";
@@ -181,6 +145,7 @@ struct Flags {
   std::string value_bytes_max;
   std::string ttl;
   std::optional<std::string> quota;
+  std::optional<std::string> audit;
   bool in_use = false;
   bool keep_objects = false;
 };
@@ -200,6 +165,7 @@ absl::StatusOr<ClientJob> ChangeJob(BucketChange::Kind kind,
   }
   if (!flags.ttl.empty()) words.ttl = flags.ttl;
   words.quota = flags.quota;
+  words.audit = flags.audit;
   DOVETAIL_ASSIGN_OR_RETURN(BucketSettings settings, ParseSettings(words));
   if (kind == BucketChange::Kind::kUpdate && settings.empty()) {
     return absl::InvalidArgumentError(
@@ -247,6 +213,10 @@ void AddPropertyOptions(CLI::App* command, Flags* flags) {
       "--quota", flags->quota,
       "soft limit on the size that `bucket usage` shows: 500MB,\n"
       "2GiB, or default (none)");
+  command->add_option(
+      "--audit", flags->audit,
+      "log each of these requests with its identity and key: deletes,\n"
+      "writes (which includes deletes), or default (none)");
 }
 
 }  // namespace
@@ -305,6 +275,14 @@ absl::StatusOr<BucketSettings> ParseSettings(const BucketWords& words) {
   if (words.quota) {
     DOVETAIL_ASSIGN_OR_RETURN(settings[BucketProperty::kQuota],
                               ParseQuota(*words.quota));
+  }
+  if (words.audit) {
+    const auto* const named = std::ranges::find(kAuditNames, *words.audit);
+    if (named == kAuditNames.end())
+      return absl::InvalidArgumentError(
+          "--audit takes deletes, writes or default");
+    settings[BucketProperty::kAudit] =
+        static_cast<uint64_t>(named - kAuditNames.begin());
   }
   return settings;
 }

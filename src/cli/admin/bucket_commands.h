@@ -27,6 +27,7 @@ struct BucketWords {
   std::optional<std::string> ttl;
   bool here = false;  // which is none
   std::optional<std::string> quota = std::nullopt;
+  std::optional<std::string> audit = std::nullopt;
 };
 // Errors: InvalidArgument, which quotes the word.
 absl::StatusOr<BucketSettings> ParseSettings(const BucketWords& words);

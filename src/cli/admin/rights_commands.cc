@@ -311,7 +311,7 @@ void AddRightsCommands(
     command
         ->add_option("RIGHTS", words->rights,
                      "comma-separated permissions: read, write, delete, list,\n"
-                     "buckets, inspect; or all")
+                     "buckets, inspect, or all of these; backup")
         ->required();
     command->add_option("BUCKET", words->bucket, "a bucket, or * for all")
         ->required();

@@ -222,6 +222,14 @@ absl::Status RandomKey(Errand& errand) {
 
 // Of the database that is selected, and then of those from `next` on.
 void DeleteKeys(Errand& errand, const Place& after, int next) {
+  if (!after) {
+    // If it is refused, so are the deletes, which tell the client.
+    errand.backend()
+        .gate()
+        .Pass(net::MaintenanceRequest(net::NoteBulkChange{
+            net::NoteBulkChange::Kind::kClear, errand.bucket()}))
+        .IgnoreError();
+  }
   errand.List("", after, kKeysAtOnce, "", [&errand, next](Errand::Keys page) {
     const auto go_on = [&errand, next, last = page.last] {
       if (last) return DeleteKeys(errand, last, next);

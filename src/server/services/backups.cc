@@ -86,6 +86,14 @@ absl::Status PrepareRestore(const Config& config,
       std::ranges::count(view.features, "sharing") == 0)
     return replica::NotEnabledYet(
         "restore: the backup has rules with $*, which");
+  if (saved.rights.GrantsBackups() &&
+      std::ranges::count(view.features, "backup-permission") == 0)
+    return replica::NotEnabledYet(
+        "restore: the backup has rules with `backup`, which");
+  if (saved.buckets.Mentions(replica::BucketProperty::kAudit) &&
+      std::ranges::count(view.features, "audit") == 0)
+    return replica::NotEnabledYet(
+        "restore: the backup has audited buckets, which");
   if (!saved.indexes.All().empty()) {
     if (std::ranges::count(view.features, "queries") == 0)
       return replica::NotEnabledYet("restore: the backup has indexes, which");

@@ -92,8 +92,13 @@ absl::StatusOr<backup::Manifest> StorageService::Checkpoint(
 absl::StatusOr<net::BackupMade> StorageService::Backup(
     const std::string& name) {
   DOVETAIL_RETURN_IF_ERROR(backup::CheckName(name));
-  if (!config_.backup_dir.empty())
-    DOVETAIL_RETURN_IF_ERROR(files::CheckBackupPlace(config_.backup_dir));
+  DOVETAIL_RETURN_IF_ERROR(files::CheckNotUrl(config_.backup_dir));
+  // Released configurations rely on getting its parents created.
+  if (!files::CheckBackupPlace(config_.backup_dir).ok()) {
+    spdlog::warn(
+        "backup_dir: creating {} and its missing parents; is its disk mounted?",
+        config_.backup_dir);
+  }
   const std::string directory = DirectoryFor(name);
   DOVETAIL_ASSIGN_OR_RETURN(const backup::Manifest made, Checkpoint(directory));
   spdlog::info("backup {}: {} files, {} bytes", directory, made.files.size(),

@@ -104,6 +104,7 @@ struct Config {
   uint32_t scrub_days = 0;
   absl::Duration fsync_period;
   absl::Duration request_timeout;
+  absl::Duration slow_request;
   uint32_t transfers_at_once = 0;
   std::optional<uint32_t> transfer_mb_per_second;  // 0: no limit
   uint32_t transfer_yield_ms = 0;                  // 0: they never yield

@@ -488,6 +488,12 @@ std::vector<Setting> RequestRows() {
              [](const Config& c, Node& n) {
                n.shard.request_timeout_default = c.request_timeout;
              }),
+      Number("slow_request_ms", &Config::slow_request, "500", {0, 300'000},
+             "log requests that take so long, with where the time went; 0:\n"
+             "log none",
+             [](const Config& c, Node& n) {
+               n.host.slow_request = c.slow_request;
+             }),
   };
 }
 

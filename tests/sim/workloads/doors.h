@@ -72,7 +72,8 @@ class Connection final : public redis::Backend,
   Driver& world_;
   const size_t node_;
   const crdt::ActorId process_;
-  net::Gate gate_{nullptr, std::make_shared<net::Rulebook>(), nullptr};
+  net::Gate gate_{nullptr, std::make_shared<net::Rulebook>(),
+                  [](const std::string&) {}};
   redis::Commons commons_;
   redis::Channels channels_;
   redis::Session session_{*this};

@@ -329,7 +329,8 @@ class QueryWorkload final : public Workload {
       };
       for (const auto& [key, value] :
            world_.disk(node).keys(replica::Family::kIndex)) {
-        if (key < replica::SecondaryIndexRange().end && missing.erase(key) == 0)
+        if (key >= replica::SecondaryIndexRange().begin &&
+            key < replica::SecondaryIndexRange().end && missing.erase(key) == 0)
           return wrong(" keeps the stale index entry ", key);
       }
       if (!missing.empty())
