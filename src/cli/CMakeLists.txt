@@ -40,13 +40,19 @@ add_library(dovetail_cli STATIC
   admin/rights_commands.cc
   admin/space_commands.cc
   admin/transfer_commands.cc
+  bulk/bulk_change.cc
+  bulk/clear.cc
   bulk/exec.cc
   bulk/exec_command.cc
   bulk/export.cc
   bulk/export_command.cc
   bulk/export_lines.cc
   bulk/output_file.cc
+  bulk/opened_backup.cc
   bulk/range_commands.cc
+  bulk/range_diff.cc
+  bulk/replaced_objects.cc
+  bulk/rollback.cc
   bulk/read_ahead.cc
   bulk/schema_scan.cc
   bulk/undelete.cc

@@ -4,7 +4,10 @@
   python3 tests/real/quota_test.py --bin build/dev/bin
 """
 
+import re
 import sys
+import time
+import urllib.request
 
 import bulk
 import by_hand
@@ -98,5 +101,72 @@ def quota(site):
     site.soon("a", "set add b k x")
 
 
+def stored_removals(site):
+    """An rwset keeps what is removed from it, even if it was never added."""
+    site.found(*"abcd")
+    for bucket, path in (("b", {}), ("m", {"path": ["s:rwset"]})):
+        site.run("a", f"bucket create {bucket} --quota 100KB")
+        site.run("a", f"rwset add {bucket} members ann {bulk.ALL}")
+        lines = [bulk.on(key, "map" if path else "rwset", "remove", bucket,
+                         elements=[bulk.noise(30_000)], **path)
+                 for key in bulk.keys(40)]
+        site.attempt("a", f"exec {bulk.ALL}", bulk.text_of(lines))
+        for machine in "abcd":
+            await_refusals(site, machine, bucket)
+        said, = site.ask("a", f"bucket usage {bucket}")
+        harness.require(said["bytes"] > 100_000, said)
+        site.run("a", f"rwset remove {bucket} members bob", "quota", status=1)
+        site.run("a", f"rwset remove {bucket} members ann")
+        site.run("a", f"bucket clear {bucket} --yes")
+        await_usage(site, "a", bucket, 0, 0)
+        site.soon("a", f"set add {bucket} k x")
+
+
+def restart(site):
+    site.found("a")
+    site.run("a", "bucket create b --quota 100KB")
+    site.attempt("a", "exec", bulk.text_of(bulk.writes(bulk.keys(50), 20_000)))
+    await_refusals(site, "a", "b")
+    for _ in range(2):
+        site.kill("a")
+        site.start("a")
+        site.run("a", "set add b k x", "quota", status=1)
+    site.run("a", "bucket update b --quota 1GB")
+    site.run("a", "set add b k x")
+
+
+def refusals(site):
+    """What a client asks for in vain is no fault of the cluster."""
+    site.flags = f"--metrics-listen {site.address('a', 'metrics')}"
+    site.found("a")
+    client = bulk.redis(site, "a")
+    site.run("a", "bucket create small --value-bytes-max 1")
+    for bucket in ("b", "redis:0"):
+        site.run("a", f"bucket create {bucket} --quota 1")
+    site.run("a", "set add b k x")
+    client.call("set", "k", "v")
+    await_refusals(site, "a", "b")
+    harness.wait_until(lambda: b"quota" in client.call("set", "k", "v"), "OOM")
+    site.attempt("a", "exec",
+                 bulk.text_of(bulk.writes(bulk.keys(200), 9, "small")))
+
+    def reported():
+        health = site.attempt("a", "cluster health --json").stdout
+        harness.require("critical" not in health, health)
+        return "over_quota" in health
+
+    for _ in range(3):  # the report of each second covers the last ten
+        await_refusals(site, "a", "b")
+        time.sleep(1)
+        harness.wait_until(reported, "the notice")
+    metrics = urllib.request.build_opener(urllib.request.ProxyHandler({})).open(
+        f"http://{site.address('a', 'metrics')}/metrics").read().decode()
+    harness.require(
+        not re.search(r'"resource_exhausted".*} [1-9]', metrics)
+        and re.search(r'redis_requests.*"out_of_range".*} [1-9]', metrics),
+        "refusals count as failures of the cluster")
+
+
 if __name__ == "__main__":
-    sys.exit(by_hand.main(__doc__, usage_and_clear, quota))
+    sys.exit(by_hand.main(__doc__, usage_and_clear, quota, stored_removals,
+                          restart, refusals))

@@ -126,6 +126,45 @@ class ObjectCount {
   absl::Notification ended_;
 };
 
+// Reads all that `spec` names; `answer` is the first page. Returns false if
+// `take` has.
+absl::StatusOr<bool> ReadPlace(Caller& caller, const CallOptions& call,
+                               crdt::ReadSpec spec, Result answer,
+                               OnPage take) {
+  const auto read = [&](const crdt::ReadSpec& what) {
+    replica::ReadRequest request;
+    request.spec = what;
+    return ReadPatiently(caller, request, call);
+  };
+  for (;; answer = read(spec)) {
+    if (const auto field = crdt::OversizeFieldOf(answer.status())) {
+      crdt::ReadSpec inside;
+      inside.object = spec.object;
+      inside.fields = spec.fields;
+      inside.fields.push_back(*field);
+      DOVETAIL_ASSIGN_OR_RETURN(
+          const bool go_on,
+          ReadPlace(caller, call, inside, read(inside), take));
+      if (!go_on) return false;
+      spec.after_field = *field;
+      continue;
+    }
+    DOVETAIL_RETURN_IF_ERROR(answer.status());
+    const auto& page = std::get<replica::ReadReply>(*answer).result;
+    if (!take(spec.fields, page)) return false;
+    if (!page.more) return true;
+    if (!page.view.values.empty()) {
+      spec.after_element = page.view.values.back();
+    } else if (!page.view.fields.empty()) {
+      spec.after_field = page.view.fields.back().first;
+    } else {
+      return absl::UnavailableError(
+          "cannot continue reading: received an empty page that indicates "
+          "more results");
+    }
+  }
+}
+
 class Exporter {
  public:
   Exporter(Caller& caller, const ExportOptions& options, std::ostream& out,
@@ -183,55 +222,16 @@ class Exporter {
       lines_.Write(id, line);
       if (progress_.IsDue()) Show();
     });
-    crdt::ReadSpec whole;
-    whole.object = id;
-    const absl::Status status = WritePlace(whole, std::move(answer), lines);
-    if (!status.ok()) {
-      return absl::Status(status.code(),
-                          replica::CannotRead(id, status.message()));
-    }
+    DOVETAIL_RETURN_IF_ERROR(ReadPages(
+        caller_, options_.call, id, std::move(answer),
+        [&](const std::vector<Field>& place, const crdt::ReadResult& page) {
+          lines.Add(place, page);
+          return lines_.status().ok();
+        }));
     lines.Finish();
     // None: the object went between the listing and the read.
     if (summary_.lines > lines_before) ++summary_.objects;
     return lines_.status();
-  }
-
-  // Writes all that `spec` reads, page by page; `answer` is the first page.
-  absl::Status WritePlace(crdt::ReadSpec spec, Result answer,
-                          ObjectLines& lines) {
-    while (lines_.status().ok()) {
-      if (const auto field = crdt::OversizeFieldOf(answer.status())) {
-        crdt::ReadSpec inside;
-        inside.object = spec.object;
-        inside.fields = spec.fields;
-        inside.fields.push_back(*field);
-        DOVETAIL_RETURN_IF_ERROR(WritePlace(inside, Read(inside), lines));
-        spec.after_field = *field;
-      } else if (!answer.ok()) {
-        return answer.status();
-      } else {
-        const auto& page = std::get<replica::ReadReply>(*answer).result;
-        lines.Add(spec.fields, page);
-        if (!page.more) break;
-        if (!page.view.values.empty()) {
-          spec.after_element = page.view.values.back();
-        } else if (!page.view.fields.empty()) {
-          spec.after_field = page.view.fields.back().first;
-        } else {
-          return absl::UnavailableError(
-              "cannot continue reading: received an empty page that indicates "
-              "more results");
-        }
-      }
-      answer = Read(spec);
-    }
-    return absl::OkStatus();
-  }
-
-  Result Read(const crdt::ReadSpec& spec) {
-    replica::ReadRequest request;
-    request.spec = spec;
-    return ReadPatiently(caller_, request, options_.call);
   }
 
   void Show() {
@@ -264,6 +264,17 @@ absl::StatusOr<bool> HasDefaultTtl(Client& client, const std::string& bucket) {
                             client.Buckets(net::DescribeBucket{bucket}));
   return !page.buckets.empty() &&
          replica::PropertiesOf(page.buckets.front().settings).ttl_ms > 0;
+}
+
+absl::Status ReadPages(Caller& caller, const CallOptions& call,
+                       const ObjectId& id, Result first, OnPage take) {
+  crdt::ReadSpec whole;
+  whole.object = id;
+  const absl::Status read =
+      ReadPlace(caller, call, whole, std::move(first), take).status();
+  return read.ok() ? read
+                   : absl::Status(read.code(),
+                                  replica::CannotRead(id, read.message()));
 }
 
 absl::Status Export(Caller& caller, const ExportOptions& options,

@@ -16,7 +16,9 @@
 #include <optional>
 #include <ostream>
 #include <string>
+#include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "src/cli/caller.h"
 #include "src/cli/omissions.h"
@@ -51,6 +53,15 @@ struct ExportSummary {
 absl::StatusOr<bool> HasDefaultTtl(Client& client, const std::string& bucket);
 // What a move of Redis has left. It is no data, and no client can write it.
 bool IsLabelOfParcel(const ObjectId& id);
+
+// Takes the fields from the object down, and what a read showed there. It
+// returns whether to go on.
+using OnPage =
+    absl::FunctionRef<bool(const std::vector<Field>&, const crdt::ReadResult&)>;
+// Reads the rest of an object, given its first page. Errors: those of the
+// reads, with the object's name.
+absl::Status ReadPages(Caller& caller, const CallOptions& call,
+                       const ObjectId& id, Result first, OnPage take);
 
 // Writes all objects to `out`, and to `summary` how far it came. What it wrote
 // ends within a line unless it returns OK: then `out` has taken all, and was

@@ -1,30 +1,27 @@
 #include "src/cli/bulk/range_commands.h"
 
 #include <CLI/CLI.hpp>
-#include <algorithm>
 #include <csignal>
-#include <cstddef>
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
 #include <utility>
-#include <vector>
 
 #include "absl/status/status.h"
-#include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
+#include "absl/time/time.h"
 #include "crdt/check.h"
 #include "crdt/text.h"
-#include "net/io/steady_now.h"
-#include "src/backup/backup_reader.h"
-#include "src/backup/backup_set.h"
+#include "src/cli/bulk/bulk_change.h"
+#include "src/cli/bulk/clear.h"
 #include "src/cli/bulk/export.h"
+#include "src/cli/bulk/opened_backup.h"
+#include "src/cli/bulk/rollback.h"
 #include "src/cli/bulk/undelete.h"
-#include "src/cli/bulk/undelete_record.h"
 #include "src/cli/forms.h"
 #include "src/cli/guard.h"
-#include "src/cli/patiently.h"
 #include "src/console/phrases.h"
 
 namespace dovetail::cli {
@@ -37,6 +34,7 @@ struct RangeWords {
   std::string directory;
   std::string name;
   bool partial = false;
+  bool dry_run = false;
   bool writers_stopped = false;
 
   void AddRangeTo(CLI::App* command) {
@@ -52,8 +50,20 @@ struct RangeWords {
     AddRangeTo(command);
     command->add_option("--name", name,
                         "backup in the repository (default: the newest)");
+  }
+  void AddPartialTo(CLI::App* command) {
     command->add_flag("--partial", partial,
                       "continue although the backup lacks some partitions");
+  }
+  void AddWritersStoppedTo(CLI::App* command) {
+    command->add_flag(
+        "--writers-stopped", writers_stopped,
+        "confirm that no client writes these keys; required for a\n"
+        "Redis database");
+  }
+  OpenedBackup::Partial Partial() const {
+    return partial ? OpenedBackup::Partial::kAccepted
+                   : OpenedBackup::Partial::kRefused;
   }
   ExportOptions Range() const {
     ExportOptions range;
@@ -74,75 +84,26 @@ Exit FailPartway(const absl::Status& why, bool has_effect,
            absl::StrCat(why.message(), "; run the command again to resume")}));
 }
 
-absl::Status DeleteAll(Client& client, const std::vector<Operation>& deletes,
-                       const CallOptions& call) {
-  std::vector<Result> results = client.Execute(deletes, call);
-  for (size_t i = 0; i < results.size(); ++i) {
-    // A large object is removed in parts, for as long as the request may take.
-    CallOptions patient = call;
-    if (absl::IsDeadlineExceeded(results[i].status()))
-      patient.timeout = std::max(call.timeout, absl::Minutes(1));
-    DOVETAIL_RETURN_IF_ERROR(
-        Patiently(std::move(results[i]), [&] {
-          return client.Execute({deletes[i]}, patient).front();
-        }).status());
-  }
-  return absl::OkStatus();
-}
-
-absl::Status ClearRange(Client& client, const ExportOptions& range,
-                        const CallOptions& call, const Output& output,
-                        uint64_t& deleted) {
-  constexpr uint32_t kDeletesAtOnce = 256;
-  std::optional<ObjectId> after;
-  const auto list = [&] {
-    return client.List(range.bucket, range.prefix, after, kDeletesAtOnce, call);
-  };
-  ProgressLog log;
-  for (bool more = true; more;) {
-    DOVETAIL_ASSIGN_OR_RETURN(const Listing page, Patiently(list(), list));
-    more = page.more;
-    if (more && page.objects.empty())
-      return absl::UnavailableError("the listing makes no progress");
-    std::vector<Operation> deletes;
-    for (const ObjectId& object : page.objects) {
-      crdt::Operation gone;
-      after = gone.object = object;
-      gone.verb = crdt::Verb::kDelete;
-      if (!IsLabelOfParcel(object))
-        deletes.emplace_back(replica::WriteRequest{{std::move(gone)}});
-    }
-    deleted += deletes.size();
-    DOVETAIL_RETURN_IF_ERROR(DeleteAll(client, deletes, call));
-    if (log.IsDue())
-      output.error << "deleted " << deleted << " objects so far" << std::endl;
-  }
-  return absl::OkStatus();
+std::string RangeText(const ExportOptions& range) {
+  return absl::StrCat("bucket ", crdt::Word(range.bucket),
+                      range.prefix.empty() ? ""
+                                           : " whose key starts with " +
+                                                 crdt::QuoteJson(range.prefix));
 }
 
 Exit RunBucketClear(const RangeWords& words, const CallOptions& call,
                     std::istream& in, Client& client, const Output& output) {
-  const ExportOptions range = words.Range();
+  ExportOptions range = words.Range();
+  range.call = WithStrictQuorum(call);
   if (!words.yes) {
-    output.error << "This deletes every object in bucket "
-                 << crdt::Word(range.bucket)
-                 << (words.prefix ? " whose key starts with " +
-                                        crdt::QuoteJson(range.prefix)
-                                  : "")
-                 << ", through " << client.node()
-                 << ".\nType the bucket's name to continue: " << std::flush;
-    std::string answer;
-    std::getline(in, answer);
-    if (answer != range.bucket &&
-        absl::StripAsciiWhitespace(answer) != range.bucket)
-      return Fail(
-          output, OperationKind::kRead,
-          absl::FailedPreconditionError(
-              "not confirmed, so nothing was deleted; scripts can pass --yes"));
+    output.error << "This deletes every object in " << RangeText(range)
+                 << ", through " << client.node() << ".\n";
+    if (const absl::Status sure = Confirm(range.bucket, in, output.error);
+        !sure.ok())
+      return Fail(output, OperationKind::kRead, sure);
   }
   uint64_t deleted = 0;
-  const absl::Status cleared =
-      ClearRange(client, range, WithStrictQuorum(call), output, deleted);
+  const absl::Status cleared = ClearRange(client, range, output.error, deleted);
   if (deleted > 0) output.NoteEffect();
   if (!cleared.ok()) return FailPartway(cleared, deleted > 0, output);
   output.out << (output.json ? Dump({{"deleted", deleted}})
@@ -151,63 +112,48 @@ Exit RunBucketClear(const RangeWords& words, const CallOptions& call,
   return Exit::kOk;
 }
 
-// With `undeleter`, which writes through `client`, the lines go there.
-absl::Status ExportFromBackup(const RangeWords& words, ExportOptions options,
-                              const Output& output,
-                              Undeleter* undeleter = nullptr,
-                              Client* client = nullptr) {
-  backup::BackupSet set;
-  DOVETAIL_RETURN_IF_ERROR(set.Add(words.directory, words.name));
-  DOVETAIL_ASSIGN_OR_RETURN(const backup::Coverage coverage,
-                            CoverageOf(set.sources()));
-  if (!coverage.missing.empty() && !words.partial)
-    return absl::FailedPreconditionError(absl::StrCat(
-        words.directory, " has no complete copy of ",
-        PartitionsText(coverage.missing),
-        "; add the backups of the other nodes, or pass --partial"));
-  if (!coverage.divergent.empty() && !words.partial)
-    return absl::FailedPreconditionError(
-        absl::StrCat("no single backup in ", words.directory,
-                     " has all writes to ", PartitionsText(coverage.divergent),
-                     "; pass --partial to use the best copy of each, or merge "
-                     "them with `backup restore` into a new cluster"));
-  if (undeleter != nullptr) {
-    const auto record = [&] {
-      return RecordUndelete(*client, set.sources(), coverage, output.error);
-    };
-    DOVETAIL_RETURN_IF_ERROR(
-        undeleter->Start(set.sources().front().origin.time_ms, options.bucket,
-                         words.writers_stopped, record));
-    options.sink = std::bind_front(&Undeleter::Add, undeleter);
-  }
-  const auto buckets = set.sources().front().settings.config.buckets.All();
-  if (const auto saved = buckets.find(options.bucket); saved != buckets.end())
-    options.has_default_ttl |= PropertiesOf(saved->second.settings).ttl_ms > 0;
-  DOVETAIL_ASSIGN_OR_RETURN(
-      const auto reader,
-      backup::BackupReader::Open(set.sources(), coverage, net::WallMs()));
+absl::Status ExportFromBackup(const OpenedBackup& backup, ExportOptions options,
+                              const Output& output) {
+  options.has_default_ttl |= backup.HasDefaultTtl(options.bucket);
+  DOVETAIL_ASSIGN_OR_RETURN(const auto reader, backup.NewReader());
   Caller caller(*reader);
   ExportSummary summary;
   DOVETAIL_RETURN_IF_ERROR(
-      set.Explain(Export(caller, options, output.out, summary)));
+      backup.Explain(Export(caller, options, output.out, summary)));
   if (summary.objects == 0)
-    output.error << "dovetail: note: " << set.sources().front().label
+    output.error << "dovetail: note: " << backup.first().label
                  << " has no such objects in bucket "
                  << crdt::Word(options.bucket) << "\n";
-  // Its last writes may still need the backup.
-  return undeleter == nullptr ? absl::OkStatus() : undeleter->Finish();
+  return absl::OkStatus();
+}
+
+absl::Status Undelete(const RangeWords& words, Client& client,
+                      Undeleter& undeleter, const Output& output) {
+  ExportOptions options = words.Range();
+  options.skip = std::bind_front(&Undeleter::Skip, &undeleter);
+  options.sink = std::bind_front(&Undeleter::Add, &undeleter);
+  DOVETAIL_ASSIGN_OR_RETURN(options.has_default_ttl,
+                            HasDefaultTtl(client, options.bucket));
+  OpenedBackup backup;
+  DOVETAIL_RETURN_IF_ERROR(
+      backup.Open(words.directory, words.name, words.Partial()));
+  DOVETAIL_RETURN_IF_ERROR(undeleter.Start(
+      backup.first().origin.time_ms, options.bucket, words.writers_stopped,
+      [&] { return backup.RecordUndelete(client, output.error); }));
+  const net::NoteBulkChange change{net::NoteBulkChange::Kind::kUndelete,
+                                   options.bucket, options.prefix};
+  DOVETAIL_RETURN_IF_ERROR(AuditBegin(client, change, output.error));
+  DOVETAIL_RETURN_IF_ERROR(ExportFromBackup(backup, options, output));
+  DOVETAIL_RETURN_IF_ERROR(undeleter.Finish());
+  AuditEnd(client, change, undeleter.restored(), output.error);
+  backup.NoteMissingSettings(client, options.bucket, output.error);
+  return absl::OkStatus();
 }
 
 Exit RunUndelete(const RangeWords& words, const CallOptions& call,
                  Client& client, const Output& output) {
-  ExportOptions options = words.Range();
-  Undeleter undeleter(client, call, options.prefix, output.error);
-  options.skip = std::bind_front(&Undeleter::Skip, &undeleter);
-  const absl::Status done = [&]() -> absl::Status {
-    DOVETAIL_ASSIGN_OR_RETURN(options.has_default_ttl,
-                              HasDefaultTtl(client, options.bucket));
-    return ExportFromBackup(words, options, output, &undeleter, &client);
-  }();
+  Undeleter undeleter(client, call, words.Range().prefix, output.error);
+  const absl::Status done = Undelete(words, client, undeleter, output);
   if (undeleter.restored() > 0) output.NoteEffect();
   if (!done.ok()) return FailPartway(done, undeleter.restored() > 0, output);
   if (output.json) {
@@ -222,6 +168,101 @@ Exit RunUndelete(const RangeWords& words, const CallOptions& call,
   return undeleter.skipped() == 0 ? Exit::kOk : Exit::kFailed;
 }
 
+void PrintRollback(const RollbackCounts& counts, bool done,
+                   const Output& output) {
+  if (output.json) {
+    output.out << Dump({{"applied", done},
+                        {"replaced", counts.replaced},
+                        {"restored", counts.restored},
+                        {"deleted", counts.deleted},
+                        {"unchanged", counts.unchanged},
+                        {"skipped", counts.skipped}})
+               << std::endl;
+    return;
+  }
+  output.out << "objects: " << counts.replaced
+             << (done ? " replaced, " : " to replace, ") << counts.restored
+             << (done ? " restored, " : " to restore, ") << counts.deleted
+             << (done ? " deleted, " : " to delete, ") << counts.unchanged
+             << " unchanged"
+             << (counts.skipped > 0 ? absl::StrCat("; ", counts.skipped,
+                                                   " of the changes failed")
+                                    : "")
+             << std::endl;
+}
+
+// All differences for --dry-run, and otherwise the first of each kind.
+absl::StatusOr<RollbackCounts> PreviewRollback(Rollback& rollback, bool all,
+                                               const Output& output) {
+  constexpr int kShownMax = 10;
+  std::map<Difference, int> shown;
+  return rollback.Preview([&](const ObjectId& object, Difference difference) {
+    if (!all && shown[difference] == kShownMax) return;
+    shown[difference] += all ? 0 : 1;
+    const char* const action = difference == Difference::kChanged ? "replace"
+                               : difference == Difference::kNew   ? "delete"
+                                                                  : "restore";
+    if (output.json) {
+      Json line = Json::parse(ObjectJson(object));
+      line["action"] = action;
+      output.out << Dump(line) << "\n";
+    } else {
+      output.out << action << " " << crdt::ToString(object) << "\n";
+    }
+  });
+}
+
+Exit RunRollback(const RangeWords& words, const CallOptions& call,
+                 std::istream& in, Client& client, const Output& output) {
+  ExportOptions range = words.Range();
+  range.call = WithStrictQuorum(call);
+  // Or a read could miss the delete of an object that is being replaced.
+  if (range.call.write == Level{}) range.call.write = Level::Quorum();
+  const auto refuse = [&](const absl::Status& why) {
+    return Fail(output, OperationKind::kRead, why);
+  };
+  OpenedBackup backup;
+  // With a partial backup it would delete the objects that the backup lacks.
+  if (const absl::Status opened = backup.Open(
+          words.directory, words.name, OpenedBackup::Partial::kImpossible);
+      !opened.ok())
+    return refuse(opened);
+  Rollback rollback(client, backup, range, output.error);
+  const absl::StatusOr<RollbackCounts> plan =
+      PreviewRollback(rollback, words.dry_run, output);
+  if (!plan.ok()) return refuse(plan.status());
+  PrintRollback(*plan, false, output);
+  backup.NoteMissingSettings(client, range.bucket, output.error);
+  if (words.dry_run || plan->changes() == 0) return Exit::kOk;
+  if (plan->changes() == plan->deleted && plan->unchanged == 0) {
+    return refuse(absl::FailedPreconditionError(absl::StrCat(
+        backup.first().label, " has no object in ", RangeText(range),
+        "; check the names, or use `dovetail bucket clear` to delete them "
+        "all")));
+  }
+  if (!words.yes) {
+    output.error << "This rolls every object in " << RangeText(range)
+                 << " back to " << backup.first().label << " of cluster "
+                 << backup.first().origin.cluster << ", taken "
+                 << absl::FormatTime(absl::RFC3339_sec,
+                                     absl::FromUnixMillis(static_cast<int64_t>(
+                                         backup.first().origin.time_ms)),
+                                     absl::UTCTimeZone())
+                 << ", through " << client.node()
+                 << ".\nAll later writes to them are lost, unless you take "
+                    "another backup first.\n";
+    if (const absl::Status sure = Confirm(range.bucket, in, output.error);
+        !sure.ok())
+      return refuse(sure);
+  }
+  RollbackCounts counts;
+  const absl::Status done = rollback.Apply(words.writers_stopped, counts);
+  if (counts.changes() > 0) output.NoteEffect();
+  if (!done.ok()) return FailPartway(done, counts.changes() > 0, output);
+  PrintRollback(counts, true, output);
+  return counts.skipped == 0 ? Exit::kOk : Exit::kFailed;
+}
+
 Exit RunBackupExport(const RangeWords& words, const Streams& streams,
                      const Output& output) {
   ExportOptions options = words.Range();
@@ -234,7 +275,9 @@ Exit RunBackupExport(const RangeWords& words, const Streams& streams,
     skipped =
         absl::FailedPreconditionError("the export lacks the skipped documents");
   };
-  absl::Status done = ExportFromBackup(words, options, output);
+  OpenedBackup backup;
+  absl::Status done = backup.Open(words.directory, words.name, words.Partial());
+  if (done.ok()) done = ExportFromBackup(backup, options, output);
   // `exec` refuses this line, so an import cannot pass for complete.
   if (done.ok() && !skipped.ok())
     output.out << R"({"incomplete":")" << skipped.message() << "\"}\n";
@@ -256,38 +299,51 @@ void AddRangeCommands(
   const auto add = [&](const char* group, const char* name, const char* help) {
     return app.get_subcommand(group)->add_subcommand(name, help)->fallthrough();
   };
+  // For those that ask first.
+  const auto on_run = [&](CLI::App* command, auto run) {
+    command->add_flag("--yes", words->yes, "do not ask");
+    command->callback([choose, words, command, run, &shared, &streams] {
+      choose([words, command, run, &shared,
+              &streams]() -> absl::StatusOr<ClientJob> {
+        // Usually a variable of a script that is not set.
+        if (command->count("--prefix") > 0 && words->Range().prefix.empty())
+          return absl::InvalidArgumentError(absl::StrCat(
+              "--prefix is empty; leave it out to ",
+              command->get_name() == "clear" ? "clear" : "roll back",
+              " the whole bucket"));
+        DOVETAIL_ASSIGN_OR_RETURN(const CallOptions call, shared.Call());
+        return std::bind_front(run, *words, call, std::ref(streams.in));
+      });
+    });
+  };
   CLI::App* clear = add("bucket", "clear",
                         "delete all objects of a bucket or prefix; asks first");
   words->AddRangeTo(clear);
-  clear->add_flag("--yes", words->yes, "do not ask");
-  clear->callback([choose, words, clear, &shared, &streams] {
-    choose([words, clear, &shared, &streams]() -> absl::StatusOr<ClientJob> {
-      // Usually a variable of a script that is not set.
-      if (clear->count("--prefix") > 0 && words->Range().prefix.empty())
-        return absl::InvalidArgumentError(
-            "--prefix is empty; leave it out to clear the whole bucket");
-      DOVETAIL_ASSIGN_OR_RETURN(const CallOptions call, shared.Call());
-      return std::bind_front(RunBucketClear, *words, call,
-                             std::ref(streams.in));
-    });
-  });
+  on_run(clear, RunBucketClear);
   CLI::App* undelete =
       add("backup", "undelete",
           "bring back the objects of a bucket that the cluster lacks");
   words->AddBackupTo(undelete);
-  undelete->add_flag(
-      "--writers-stopped", words->writers_stopped,
-      "confirm that no client writes these keys; required for a\n"
-      "Redis database");
+  words->AddPartialTo(undelete);
+  words->AddWritersStoppedTo(undelete);
   undelete->callback([choose, words, &shared] {
     choose([words, &shared]() -> absl::StatusOr<ClientJob> {
       DOVETAIL_ASSIGN_OR_RETURN(const CallOptions call, shared.Call());
       return std::bind_front(RunUndelete, *words, call);
     });
   });
+  CLI::App* rollback = add("backup", "rollback",
+                           "return a bucket or prefix to its state in a "
+                           "backup; shows the\nchanges and asks first");
+  words->AddBackupTo(rollback);
+  words->AddWritersStoppedTo(rollback);
+  rollback->add_flag("--dry-run", words->dry_run,
+                     "list all changes, and make none");
+  on_run(rollback, RunRollback);
   CLI::App* exported = add("backup", "export",
                            "write a bucket in a backup as JSON lines for exec");
   words->AddBackupTo(exported);
+  words->AddPartialTo(exported);
   exported->callback([choose_local, words, &streams] {
     choose_local(std::bind_front(RunBackupExport, *words, std::cref(streams)));
   });

@@ -1,5 +1,5 @@
-// Commands on all objects of a bucket or prefix: `bucket clear`, `backup
-// undelete` and `backup export`.
+// Commands on all objects of a bucket or prefix: `bucket clear`, and `backup
+// undelete`, `rollback` and `export`.
 #ifndef DOVETAIL_SRC_CLI_BULK_RANGE_COMMANDS_H_
 #define DOVETAIL_SRC_CLI_BULK_RANGE_COMMANDS_H_
 

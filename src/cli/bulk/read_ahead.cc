@@ -20,6 +20,8 @@ constexpr uint32_t kListedAtOnce = 1000;
 // Elements or fields of an object that are read before its turn comes.
 constexpr uint64_t kFirstPage = 500;
 
+}  // namespace
+
 replica::ReadRequest FirstRead(const ObjectId& id) {
   replica::ReadRequest request;
   request.spec.object = id;
@@ -29,8 +31,6 @@ replica::ReadRequest FirstRead(const ObjectId& id) {
   }
   return request;
 }
-
-}  // namespace
 
 Result ReadPatiently(Caller& caller, const replica::ReadRequest& request,
                      const CallOptions& call) {

@@ -21,6 +21,9 @@ namespace dovetail::cli {
 Result ReadPatiently(Caller& caller, const replica::ReadRequest& request,
                      const CallOptions& call);
 
+// The read whose answer ReadAhead returns.
+replica::ReadRequest FirstRead(const ObjectId& id);
+
 class ReadAhead {
  public:
   struct Object {

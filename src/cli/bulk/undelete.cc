@@ -216,6 +216,8 @@ absl::Status Undeleter::Add(const ObjectId& object, const std::string& line) {
 absl::Status Undeleter::CheckWritable(
     const ObjectId& object, const absl::StatusOr<Write>& write) const {
   const crdt::JsonSchema* const schema = replica::SchemaOf(schemas_, object);
+  if (replaced_ != nullptr && write.ok())
+    DOVETAIL_RETURN_IF_ERROR(replaced_->CheckFits(*write));
   if (object.type != Type::kJson)
     return schema == nullptr ? absl::OkStatus()
                              : replica::NoDocumentError(object);
@@ -248,6 +250,8 @@ absl::Status Undeleter::BeginObject(const ObjectId& object,
                                     const std::string& line) {
   object_ = object;
   first_line_hash_ = replica::HashBytes(line).low;
+  skips_ = false;
+  if (replaced_ != nullptr) return absl::OkStatus();
   DOVETAIL_ASSIGN_OR_RETURN(skips_, cluster_.IsPresent(object));
   if (markers_.empty() || !markers_.contains(MarkerOf(object))) {
     if (skips_) ++present_;
@@ -289,6 +293,13 @@ void Undeleter::Skip(const ObjectId& object, const absl::Status& why) {
   ++skipped_;
   progress_ << "dovetail: warning: " << crdt::ToString(object)
             << " is not restored: " << why.message() << std::endl;
+}
+
+void Undeleter::SkipWrittenMeanwhile(const ObjectId& object) {
+  Skip(object,
+       absl::AbortedError(
+           "another client has written to it meanwhile, and it may have only "
+           "that write; stop the writers, and run the command again"));
 }
 
 absl::Status Undeleter::BeginLargeObject() {
@@ -429,12 +440,31 @@ absl::Status Undeleter::WithdrawExpiries(const std::vector<Operation>& reads) {
   return ExecuteAll(deletes);
 }
 
+absl::Status Undeleter::DeleteExisting(const std::vector<Write>& writes) {
+  std::vector<ObjectId> objects;
+  for (const Write& write : writes) {
+    // If that fails, the object is still there.
+    DOVETAIL_RETURN_IF_ERROR(BeforeIncrements(write));
+    objects.push_back(write.operations.front().object);
+  }
+  DOVETAIL_RETURN_IF_ERROR(CheckIsLatestRun());
+  return replaced_->Delete(std::move(objects));
+}
+
+absl::Status Undeleter::BeforeIncrements(const Write& write) {
+  if (!before_increments_ ||
+      std::ranges::none_of(write.operations, MayWriteIncrements))
+    return absl::OkStatus();
+  return std::exchange(before_increments_, nullptr)();
+}
+
 // An absent object can still have an expiry time, or the removals of an rwset.
 // Those would hide the restored value, so they are deleted, exactly as they
 // were read. A token may not hold them all, so the elements are also added by
 // ordinary writes, which supersede the rest.
 absl::StatusOr<std::vector<Undeleter::Write>> Undeleter::KeepAbsent(
     std::vector<Write> writes) {
+  if (replaced_ != nullptr) DOVETAIL_RETURN_IF_ERROR(DeleteExisting(writes));
   std::vector<Operation> reads, deletes;
   reads.reserve(writes.size());
   for (const Write& write : writes)
@@ -451,6 +481,7 @@ absl::StatusOr<std::vector<Undeleter::Write>> Undeleter::KeepAbsent(
     const crdt::ReadResult& page =
         std::get<replica::ReadReply>(*found[i]).result;
     ++(page.view.present ? present_ : restored_);
+    if (page.view.present && replaced_ != nullptr) SkipWrittenMeanwhile(object);
     if (page.view.present) continue;
     if (page.token && !page.token->leaves.empty()) {
       deletes.emplace_back(DeleteRequest(object, page.token));
@@ -465,9 +496,7 @@ absl::StatusOr<std::vector<Undeleter::Write>> Undeleter::KeepAbsent(
 
 absl::Status Undeleter::Prepare(Write write, bool with_adds, Sequence& sequence,
                                 std::vector<Operation>& out) {
-  if (before_increments_ &&
-      std::ranges::any_of(write.operations, MayWriteIncrements))
-    DOVETAIL_RETURN_IF_ERROR(std::exchange(before_increments_, nullptr)());
+  DOVETAIL_RETURN_IF_ERROR(BeforeIncrements(write));
   if (!has_ids_) {
     out.emplace_back(std::move(write));
     return absl::OkStatus();
@@ -506,6 +535,9 @@ absl::StatusOr<size_t> Undeleter::ExecuteConditional(
     const absl::Status& status = results[i].status();
     if (IsConditionFailed(status)) {
       ++failed;
+      if (replaced_ != nullptr)
+        SkipWrittenMeanwhile(
+            std::get<Write>(writes[i]).operations.front().object);
     } else if (MayWorkWithoutCondition(status)) {
       std::get<Write>(writes[i]).operations.pop_back();
       unconditional.push_back(std::move(writes[i]));

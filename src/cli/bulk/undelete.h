@@ -29,6 +29,7 @@
 #include "absl/status/statusor.h"
 #include "crdt/last_word.h"
 #include "replica/schema/schemas.h"
+#include "src/cli/bulk/replaced_objects.h"
 #include "src/cli/presence.h"
 #include "src/cli/progress.h"
 
@@ -49,8 +50,13 @@ class Undeleter {
   absl::Status Start(uint64_t backup_ms, const std::string& bucket,
                      bool writers_stopped,
                      std::function<absl::Status()> before_increments);
+  // From now on, an object that exists is deleted just before it is written.
+  // `replaced` must outlive it.
+  void ReplaceExisting(ReplacedObjects& replaced) { replaced_ = &replaced; }
   // Takes the lines of an export, in its order.
   absl::Status Add(const ObjectId& object, const std::string& line);
+  // After the last line of an object. The next Add() or Finish() implies it.
+  absl::Status EndObject();
   // Reports an object that cannot be restored.
   void Skip(const ObjectId& object, const absl::Status& why);
   absl::Status Finish();
@@ -78,16 +84,18 @@ class Undeleter {
   absl::Status BeginLargeObject();
   absl::Status ResumeLargeObject();
   absl::Status SkipIfGone();
+  void SkipWrittenMeanwhile(const ObjectId& object);
   absl::Status WritePart(Write write);
   // Writes the first part of each object, and returns how many were absent.
   absl::StatusOr<size_t> CreateObjects(std::vector<Write> writes);
   absl::Status WriteMarker();
-  absl::Status EndObject();
   absl::Status Flush();
   absl::Status WithdrawExpiries(const std::vector<Operation>& reads);
 
   absl::StatusOr<crdt::ReadResult> ReadObject();
   absl::StatusOr<std::string> ReadMarker(const ObjectId& marker);
+  absl::Status BeforeIncrements(const Write& write);
+  absl::Status DeleteExisting(const std::vector<Write>& writes);
   // Drops the writes to objects that exist by now.
   absl::StatusOr<std::vector<Write>> KeepAbsent(std::vector<Write> writes);
   // Appends `write` to `out`, with its ID. `with_adds`: see KeepAbsent.
@@ -122,6 +130,7 @@ class Undeleter {
 
   ObjectId object_;
   uint64_t first_line_hash_ = 0;
+  ReplacedObjects* replaced_ = nullptr;
   bool skips_ = false;
   Sequence* large_ = nullptr;  // set while object_ has a marker
   std::string marker_head_;    // the fields that do not change
