@@ -39,6 +39,7 @@ add_library(dovetail_cli STATIC
   admin/regions.cc
   admin/rights_commands.cc
   admin/space_commands.cc
+  admin/top_command.cc
   admin/transfer_commands.cc
   bulk/bulk_change.cc
   bulk/clear.cc

@@ -1,11 +1,13 @@
 #include "src/cli/inspection_commands.h"
 
 #include <CLI/CLI.hpp>
+#include <cstddef>
 #include <cstdint>
 #include <memory>
 
 #include "src/cli/admin/console_command.h"
 #include "src/cli/admin/explain_command.h"
+#include "src/cli/admin/top_command.h"
 #include "src/cli/guard.h"
 
 namespace dovetail::cli {
@@ -22,6 +24,15 @@ void AddInspectionCommands(CLI::App& app, const SharedOptions& shared,
       "show digests of the partitions on the connected node;\n"
       "replicas with the same data have equal digests",
       RunDigest);
+
+  const auto rows = std::make_shared<size_t>(10);
+  add("top", "show the busiest keys, partitions, buckets and identities",
+      [rows](Client& client, const Output& output) {
+        return RunTop(client, *rows, output);
+      })
+      ->add_option("--limit", *rows, "rows of each table")
+      ->capture_default_str()
+      ->check(CLI::Range(size_t{1}, replica::kTrafficRowsMax));
 
   const auto object = std::make_shared<ObjectId>();
   CLI::App* const explain = add(

@@ -112,6 +112,7 @@ absl::StatusOr<Query> ParseQuery(absl::string_view path,
     given.insert(parts);
   }
   if (path == "/api/overview") return OverviewQuery();
+  if (path == "/api/traffic") return TrafficQuery();
   if (path == "/api/keys") return KeysQuery(given);
   if (path == "/api/find") return DocumentsQuery(given);
   if (path == "/api/value") return ValueQuery(given);

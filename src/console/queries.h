@@ -8,10 +8,12 @@
 //   /api/find     bucket [prefix] [field op value]... [order] [descending]
 //                 [scan] [after]; the predicates are numbered, as in field0
 //   /api/edges    [filter]
+//   /api/traffic
 #ifndef DOVETAIL_SRC_CONSOLE_QUERIES_H_
 #define DOVETAIL_SRC_CONSOLE_QUERIES_H_
 
 #include <cstdint>
+#include <functional>
 #include <string>
 #include <variant>
 
@@ -28,12 +30,17 @@ struct EdgesQuery {
   std::string filter;
   bool with_reasons = true;  // of refusals, which may quote keys
 };
+struct TrafficQuery {
+  // Of a bucket and a key. Empty: all that the console's identity may read.
+  std::function<bool(absl::string_view, absl::string_view)> may_read = nullptr;
+};
 struct FindQuery {
   std::string bucket;
   DocumentQuery query;
 };
-using Query = std::variant<OverviewQuery, ListBuckets, replica::ListRequest,
-                           replica::ReadRequest, EdgesQuery, FindQuery>;
+using Query =
+    std::variant<OverviewQuery, ListBuckets, replica::ListRequest,
+                 replica::ReadRequest, EdgesQuery, FindQuery, TrafficQuery>;
 
 // Errors: InvalidArgument; ResourceExhausted.
 absl::StatusOr<Query> ParseQuery(absl::string_view path,

@@ -19,6 +19,7 @@
 #include "src/client/operations/queries.h"
 #include "src/console/health.h"
 #include "src/console/phrases.h"
+#include "src/console/traffic.h"
 
 namespace dovetail::console {
 namespace {
@@ -340,6 +341,40 @@ QueryRunner::Answer QueryRunner::Run(Client& client, const EdgesQuery& query) {
               {"more", more},
               {"silent", ShortList(silent)},
               {"now_ms", net::WallMs()}};
+}
+
+QueryRunner::Answer QueryRunner::Run(Client& client,
+                                     const TrafficQuery& query) {
+  constexpr size_t kRowsShown = 10;
+  using Kind = ClusterTraffic::Kind;
+  DOVETAIL_ASSIGN_OR_RETURN(const ClusterView view, FetchWholeView(client));
+  std::mutex mutex;
+  ClusterTraffic traffic;
+  const auto silent =
+      AskMembers(view, [&](const auto&, Client& member) -> absl::Status {
+        DOVETAIL_ASSIGN_OR_RETURN(const net::MaintenanceReply reply,
+                                  member.Maintain(net::AskTraffic()));
+        const std::lock_guard lock(mutex);
+        traffic.Add(reply.traffic);
+        return absl::OkStatus();
+      });
+  Json answer = {{"requests", traffic.requests()},
+                 {"silent", ShortList(silent)}};
+  for (const auto& [kind, name] : {std::pair(Kind::kKey, "keys"),
+                                   std::pair(Kind::kPartition, "partitions"),
+                                   std::pair(Kind::kBucket, "buckets"),
+                                   std::pair(Kind::kIdentity, "identities")}) {
+    Json& rows = answer[name] = Json::array();
+    for (const replica::TrafficRow& row : traffic.Busiest(kind, kRowsShown)) {
+      rows.push_back({{"name", TextOf(row.name)},
+                      {"reads", row.reads},
+                      {"writes", row.writes}});
+      if (!row.key.empty() &&
+          (!query.may_read || query.may_read(row.name, row.key)))
+        rows.back()["key"] = TextOf(row.key);
+    }
+  }
+  return answer;
 }
 
 std::vector<std::string> QueryRunner::AskMembers(

@@ -35,6 +35,7 @@ class QueryRunner {
   Answer Run(Client& client, const replica::ReadRequest& query);
   Answer Run(Client& client, const EdgesQuery& query);
   Answer Run(Client& client, const FindQuery& query);
+  Answer Run(Client& client, const TrafficQuery& query);
 
   // Returns whether some are still being measured.
   absl::StatusOr<bool> AddSizes(const ClusterView& view,

@@ -149,6 +149,19 @@ class Page(ConsoleCase):
         self.assertIn("value_bytes_max", refused[5])
         self.page.check_layouts("edges")
 
+    def test_traffic(self):
+        with dovetail.connect(self.cluster.nodes[1].address) as client:
+            for _ in range(300):
+                client.bucket("busy").register(MARKUP).write("v")
+        self.open("traffic")
+        self.page.wait_for("requests a second")
+        rows = [row.split("\t")[:2]
+                for row in self.page.each("#busiest-keys tbody tr")]
+        self.assertIn(["busy", MARKUP], rows)
+        self.assertIn("a plaintext client",
+                      self.page.each("#busiest-identities tbody tr")[0])
+        self.page.check_layouts("traffic")
+
     def test_300_members(self):
         fake = self.enterContext(running(BIN / "simulated_cluster"))
         self.page.get(self.enterContext(

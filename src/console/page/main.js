@@ -5,8 +5,9 @@ import {data} from "./data.js";
 import {byId, message, show} from "./dom.js";
 import {edges} from "./edges.js";
 import {overview} from "./overview.js";
+import {traffic} from "./traffic.js";
 
-const VIEWS = {overview, data, edges};
+const VIEWS = {overview, traffic, data, edges};
 const RETRY_MS = 5000;
 // An expensive query is repeated less often, to keep the nodes' load low.
 const PAUSE_PER_QUERY_MS = 150;

@@ -23,6 +23,7 @@ absl::Status AuthorizeQuery(net::RpcServer& clients, const Config& config,
         clients.Admit(*clients.ShareOf(who), {.operations = 1}));
   }
   net::Gate gate = clients.GateOf(request.channel, who);
+  gate.set_recorder({});  // the query itself is counted
   absl::Status allowed;
   if (who == nullptr && !config.console_data) {
     allowed = absl::PermissionDeniedError(
@@ -36,6 +37,11 @@ absl::Status AuthorizeQuery(net::RpcServer& clients, const Config& config,
       },
       [&](console::EdgesQuery& edges) {
         edges.with_reasons = allowed.ok() && gate.MayReadAll();
+        allowed = gate.Pass(net::AskStatus()).status();
+      },
+      [&](console::TrafficQuery& traffic) {
+        traffic.may_read = gate.ReadableKeys();
+        if (!allowed.ok()) traffic.may_read = [](auto, auto) { return false; };
         allowed = gate.Pass(net::AskStatus()).status();
       },
       [&](ListBuckets& list) {
