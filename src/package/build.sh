@@ -26,7 +26,7 @@ source=$output/dovetail-$version
 mkdir -p "$source/manual" "$source/completion"
 cd "$source"
 cp -r "$package/debian" debian
-cp -r "$package/monitoring" monitoring
+cp -r "$package/monitoring" "$package/backup_offsite.sh" .
 cp -r "$package/../../docs" docs
 grep '^[^#]' "$package/embedded_libraries.txt" | while read -r library _; do
   cp "/usr/share/doc/$library/copyright" "copyright.$library"

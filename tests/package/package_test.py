@@ -192,6 +192,7 @@ def check(packages: str, directory: str) -> None:
                 f"no manual for {name}")
     for name in ("alerts.yml", "dashboard.json"):
         require(machine.has(f"/usr/share/dovetail/monitoring/{name}"), name)
+    machine.run("test", "-x", "/usr/share/dovetail/backup_offsite.sh")
     check_notices(machine)
     version = machine.run("dpkg-query", "-Wf=${Version}", "dovetail")
     require(re.search(r"\+\d{8}\.\d{6}$", version) is not None, version)

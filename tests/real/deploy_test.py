@@ -94,7 +94,9 @@ class Compose(Deployment):
             host=name, hostname=service.get("hostname", "0123456789ab"),
             command=[word.replace("$$", "$") for word in command],
             environment=service.get("environment", {}),
-            mounts=[self.mount(it) for it in service["volumes"]],
+            mounts=[self.mount(it) for it in service["volumes"]] + [
+                Mount(containers.directory(f"tmpfs-{name}", (0, 0), 0o1777),
+                      target, False) for target in service["tmpfs"]],
             user=(containers.user_of(service["user"]) if "user" in service
                   else image.user))
 
@@ -290,6 +292,9 @@ def life_cycle(site):
     require_cluster(site, origin)
     require_only_own_key(site)
     require_renewal(site)
+    repository = f"{site.engine.image.volume}/repo"
+    site.run(first, f"backup create x --to {repository}")
+    site.run(first, f"backup verify {repository}", ": good")
 
     print("a lost volume", flush=True)
     volume = site.nodes[first].source_of(site.engine.image.volume)
@@ -324,6 +329,8 @@ def require_consistent_manifest(site):
         peers["clusterIP"] == "None" and peers["publishNotReadyAddresses"]
         and site.spec["podManagementPolicy"] == "Parallel",
         "pods must start and resolve before any is ready")
+    harness.require(site.spec["updateStrategy"]["type"] == "OnDelete",
+                    "a rolling update would ignore an unready pod")
     budget, = site.specs("PodDisruptionBudget").values()
     harness.require(budget["maxUnavailable"] == 1, "evictions break quorums")
     labels = site.spec["template"]["metadata"]["labels"]

@@ -1,0 +1,25 @@
+#!/bin/sh
+# Backs up a cluster, and stores the backup in an encrypted restic repository:
+#
+#   backup_offsite.sh DIR
+#
+# DIR keeps the newest backup, so that the next one copies only what has changed.
+# It reads the usual variables of both programs: DOVETAIL_NODES and
+# DOVETAIL_IDENTITY; RESTIC_REPOSITORY, RESTIC_PASSWORD and the storage's
+# credentials. See backups.md in the manual.
+set -eu
+[ $# -eq 1 ] || { echo "usage: $0 DIR" >&2; exit 2; }
+name=$(date -u +%Y%m%dT%H%M%SZ)
+
+# Never `restic init`: with a mistyped address, that would hide the old backups.
+restic cat config >/dev/null
+dovetail backup create "$name" --to "$1"
+dovetail backup verify "$1" --name "$name"
+dovetail backup prune "$1" --keep 1
+cd "$1"
+# A run that was killed leaves a lock. This removes only those that are stale.
+restic unlock
+# The fixed host name keeps the snapshots of all pods in one group.
+restic backup --host dovetail .
+restic forget --host dovetail --keep-within "${KEEP_WITHIN:-2d}" \
+  --keep-daily "${KEEP_DAILY:-30}" --prune
