@@ -108,7 +108,26 @@ process_test("real: disk space returns on request"
 process_test("real: disk space returns by itself, whatever removed the data"
              space_test.py FULL SECONDS 900 every_removal small_and_large)
 process_test("real: a bucket can be measured, limited and emptied"
-             quota_test.py)
+             quota_test.py usage_and_clear quota)
+process_test("real: a quota counts removals, outlasts a restart and is no outage"
+             quota_test.py FULL stored_removals restart refusals)
+process_test("real: a rollback gives every type its value in the backup"
+             rollback_test.py every_type)
+process_test("real: a rollback resumes, and says what it cannot restore"
+             rollback_test.py FULL large_and_interrupted settings_and_schemas
+             refused_writes redis_keys)
+process_test("real: the audit log says who has deleted and restored data"
+             audit_test.py bulk_changes without_tls audited_buckets)
+process_test("real: the permission to back up allows nothing else"
+             audit_test.py backup_permission)
+process_test("real: top names a hot key, and the log a slow replica"
+             traffic_test.py TIMED)
+process_test("real: encrypted backups in S3 outlast the loss of everything else"
+             offsite_test.py FULL)
+process_test("real: destinations are checked, and so are a verifier's means"
+             destinations_test.py)
+process_test("real: a node with a full disk blocks evictions"
+             reserve_test.py FULL blocks_evictions)
 process_test("real: the increments of removed nodes count when they return"
              former_member_test.py FULL)
 process_test("real: a row that is larger than a frame is repaired"

@@ -21,6 +21,7 @@ import by_hand
 import disk_full_test
 import harness
 import removals
+from probes import http_status
 
 RESERVE_MB = 48  # follows from memtables_mb
 VALUE_BYTES = 100_000
@@ -146,6 +147,27 @@ def universal(site):
         bulk.require_same(bulk.contents(site, "a"), wanted, "when leveled")
 
 
+def blocks_evictions(site):
+    def require_probes(*wanted):
+        harness.wait_until(
+            lambda: wanted == tuple(
+                http_status(site.address(machine, "metrics"), "/caught-up")
+                for machine in "abc"), f"the probes to say {wanted}")
+
+    with small_disks(site, "abc"):
+        for machine in "abc":
+            site.start(machine, f"{site.members('abc')} --metrics-listen "
+                       + site.address(machine, "metrics"))
+        require_probes(200, 200, 200)
+        make_full(site, "c")
+        require_probes(200, 200, 503)
+        # Then clients still need a node, to read and to delete.
+        make_full(site, "ab")
+        require_probes(200, 200, 200)
+        os.remove("a/ballast")
+        require_probes(200, 503, 503)
+
+
 def every_removal(site):
     with small_disks(site, "abc"):
         site.found(*"abc")
@@ -234,4 +256,5 @@ if __name__ == "__main__":
     disk_full_test.enter_namespace()
     sys.exit(by_hand.main(__doc__, every_removal, start_and_expire, one_full,
                           three_full, relieved_by_join, settings,
-                          conditional_removal, universal, mb=128))
+                          conditional_removal, universal, blocks_evictions,
+                          mb=128))
