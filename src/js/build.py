@@ -7,6 +7,7 @@ installed versions, and are kept in $XDG_CACHE_HOME/dovetail.
 
 import json
 import os
+import re
 import shutil
 import subprocess
 import sys
@@ -75,6 +76,13 @@ def write_notices(path: Path) -> None:
                     + "\n".join(texts), "utf-8")
 
 
+def readme() -> str:
+    """The manual's other pages are not in the package, so it names them."""
+    page = (ROOT / "docs/javascript.md").read_text("utf-8")
+    return re.sub(r"\[([^]]+)]\(([\w-]+\.md)(?:#[^)]*)?\)", r"\1 (`docs/\2`)",
+                  page)
+
+
 def pack(module: Path, output: Path) -> None:
     with tempfile.TemporaryDirectory() as temporary:
         folder = Path(temporary)
@@ -82,7 +90,7 @@ def pack(module: Path, output: Path) -> None:
             cwd=HERE)
         shutil.copy(module, folder / "dist/dovetail.wasm")
         shutil.copy(ROOT / "LICENSE", folder)
-        shutil.copy(ROOT / "docs/javascript.md", folder / "README.md")
+        (folder / "README.md").write_text(readme(), "utf-8")
         write_notices(folder / "NOTICE")
         manifest = json.loads((HERE / "package.json").read_text("utf-8"))
         del manifest["devDependencies"]

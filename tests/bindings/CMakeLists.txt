@@ -54,6 +54,8 @@ process_test("real: schemas mean what they mean to other validators"
              schema_suite_test.py FULL)
 process_test("js: the example of sharing runs" js_test.py FULL
              Package.test_the_example_of_sharing)
+process_test("docs: the API references name all that is exported"
+             reference_test.py FULL)
 process_test("js: the tutorial and the recipes work" js_test.py FULL Tutorial
              Recipes)
 process_test("real: end users sync through nginx" web_test.py FULL Proxied)
