@@ -439,6 +439,9 @@ absl::Status Gate::Check(const NoteBulkChange& note) {
   if (user_) return CheckAdmin("report a bulk change");
   // So that nobody can put into the log what they could not have done.
   DOVETAIL_RETURN_IF_ERROR(Check(Right::kDelete, note.bucket, note.prefix));
+  // This also stops a rollback that could delete an object but not write it.
+  if (note.kind != NoteBulkChange::Kind::kClear)
+    DOVETAIL_RETURN_IF_ERROR(Check(Right::kWrite, note.bucket, note.prefix));
   audit_(absl::StrCat(who_, ": ", InWords(note)));
   return absl::OkStatus();
 }

@@ -115,7 +115,7 @@ process_test("real: a rollback gives every type its value in the backup"
              rollback_test.py every_type)
 process_test("real: a rollback resumes, and says what it cannot restore"
              rollback_test.py FULL large_and_interrupted settings_and_schemas
-             refused_writes redis_keys)
+             refused_writes redis_keys missing_permissions)
 process_test("real: the audit log says who has deleted and restored data"
              audit_test.py bulk_changes without_tls audited_buckets)
 process_test("real: the permission to back up allows nothing else"

@@ -11,6 +11,7 @@ import sys
 import bulk
 import by_hand
 import harness
+import secured
 from bulk import on
 
 TYPES = sorted({one["type"] for one in bulk.every_type()})
@@ -158,6 +159,21 @@ def refused_writes(site):
     site.run("a", "set read b short", "^{x}")
 
 
+def missing_permissions(site):
+    """Nothing is deleted by an identity that could not write it again."""
+    secured.found(site, "a")
+    site.run("a", "set add b k good")
+    site.run("a", "backup create good --to repo")
+    site.run("a", "set add b k bad")
+    for lacking, others in (("write", "delete"), ("delete", "write")):
+        identity = secured.client(site, f"no-{lacking}", f"read,list,{others} b",
+                                  "all dovetail:undelete")
+        site.run("a", f"backup rollback repo b --yes {identity}",
+                 f"may not {lacking}", status=1)
+        site.run("a", "set read b k", "bad, good")
+    secured.forget_identity()
+
+
 def redis_keys(site):
     site.found("a")
     client = bulk.redis(site, "a")
@@ -175,4 +191,5 @@ def redis_keys(site):
 
 if __name__ == "__main__":
     sys.exit(by_hand.main(__doc__, every_type, large_and_interrupted,
-                          settings_and_schemas, refused_writes, redis_keys))
+                          settings_and_schemas, refused_writes, redis_keys,
+                          missing_permissions))

@@ -74,14 +74,14 @@ struct RangeWords {
 };
 
 // For a command that can be repeated after an error.
-Exit FailPartway(const absl::Status& why, bool has_effect,
-                 const Output& output) {
+Exit FailPartway(const absl::Status& why, bool has_effect, const Output& output,
+                 absl::string_view consequence = "") {
   if (!has_effect) return Fail(output, OperationKind::kRead, why);
   return Fail(
       output, OperationKind::kMutation,
       net::MarkMaybe(
-          {why.code(),
-           absl::StrCat(why.message(), "; run the command again to resume")}));
+          {why.code(), absl::StrCat(why.message(), consequence,
+                                    "; run the command again to resume")}));
 }
 
 std::string RangeText(const ExportOptions& range) {
@@ -258,7 +258,9 @@ Exit RunRollback(const RangeWords& words, const CallOptions& call,
   RollbackCounts counts;
   const absl::Status done = rollback.Apply(words.writers_stopped, counts);
   if (counts.changes() > 0) output.NoteEffect();
-  if (!done.ok()) return FailPartway(done, counts.changes() > 0, output);
+  if (!done.ok())
+    return FailPartway(done, counts.changes() > 0, output,
+                       "; objects that were being replaced may now be absent");
   PrintRollback(counts, true, output);
   return counts.skipped == 0 ? Exit::kOk : Exit::kFailed;
 }

@@ -80,12 +80,13 @@ absl::Status Rollback::Apply(bool writers_stopped, RollbackCounts& counts) {
   has_default_ttl_ |= backup_.HasDefaultTtl(range_.bucket);
   const net::NoteBulkChange change{net::NoteBulkChange::Kind::kRollBack,
                                    range_.bucket, range_.prefix};
+  // First, because it checks the permissions.
+  DOVETAIL_RETURN_IF_ERROR(AuditBegin(client_, change, notes_));
   DOVETAIL_RETURN_IF_ERROR(undeleter_.Start(
       backup_.first().origin.time_ms, range_.bucket, writers_stopped,
       [this] { return backup_.RecordUndelete(client_, notes_); }));
   DOVETAIL_RETURN_IF_ERROR(replaced_.LoadProperties(range_.bucket));
   undeleter_.ReplaceExisting(replaced_);
-  DOVETAIL_RETURN_IF_ERROR(AuditBegin(client_, change, notes_));
   DOVETAIL_RETURN_IF_ERROR(
       Compare(counts, std::bind_front(&Rollback::Change, this)));
   DOVETAIL_RETURN_IF_ERROR(Flush());
