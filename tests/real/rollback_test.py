@@ -130,7 +130,7 @@ def settings_and_schemas(site):
     site.run("a", """json write b changed '{"n":2}'""")
     missing = r"(?s)also had.*quorums=strict ttl=100h.*/n"
     site.run("a", "backup rollback repo b --yes",
-             missing + ".*2 of the changes failed", status=1)
+             missing + ".*0 replaced, 1 restored, .*2 failed", status=1)
     site.run("a", "json read b changed", '"n": ?2')
     site.run("a", "json read b fits", '"n": ?1')
     site.run("a", "backup undelete repo b", missing, status=1)
@@ -153,7 +153,7 @@ def refused_writes(site):
     harness.require(done.returncode and "quota" in done.stdout, done.stdout)
     bulk.require_same(bulk.contents(site, "a"), spoilt, "over the quota")
     site.run("a", "bucket update b --quota 1GB --value-bytes-max 5")
-    site.run("a", "backup rollback repo b --yes", "2 of the changes failed",
+    site.run("a", "backup rollback repo b --yes", "1 replaced, .*2 failed",
              status=1)
     site.run("a", "set read b long", "bad")
     site.run("a", "set read b short", "^{x}")

@@ -185,9 +185,9 @@ void PrintRollback(const RollbackCounts& counts, bool done,
              << (done ? " restored, " : " to restore, ") << counts.deleted
              << (done ? " deleted, " : " to delete, ") << counts.unchanged
              << " unchanged"
-             << (counts.skipped > 0 ? absl::StrCat("; ", counts.skipped,
-                                                   " of the changes failed")
-                                    : "")
+             << (counts.skipped > 0
+                     ? absl::StrCat("; ", counts.skipped, " failed")
+                     : "")
              << std::endl;
 }
 

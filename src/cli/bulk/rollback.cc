@@ -86,13 +86,18 @@ absl::Status Rollback::Apply(bool writers_stopped, RollbackCounts& counts) {
       backup_.first().origin.time_ms, range_.bucket, writers_stopped,
       [this] { return backup_.RecordUndelete(client_, notes_); }));
   DOVETAIL_RETURN_IF_ERROR(replaced_.LoadProperties(range_.bucket));
-  undeleter_.ReplaceExisting(replaced_);
+  undeleter_.ReplaceExisting(replaced_, [this](const ObjectId& object) {
+    ++(std::ranges::count(last_missing_, object) > 0 ? not_restored_
+                                                     : not_replaced_);
+  });
   DOVETAIL_RETURN_IF_ERROR(
       Compare(counts, std::bind_front(&Rollback::Change, this)));
   DOVETAIL_RETURN_IF_ERROR(Flush());
   DOVETAIL_RETURN_IF_ERROR(undeleter_.Finish());
+  counts.restored -= not_restored_;
+  counts.replaced -= not_replaced_;
   counts.skipped = undeleter_.skipped();
-  AuditEnd(client_, change, counts.changes() - counts.skipped, notes_);
+  AuditEnd(client_, change, counts.changes(), notes_);
   return absl::OkStatus();
 }
 
@@ -104,6 +109,11 @@ absl::Status Rollback::Change(Caller& backup, const ObjectId& object,
   if (difference == Difference::kNew) {
     deletes_.push_back(object);
     return absl::OkStatus();
+  }
+  if (difference == Difference::kMissing) {
+    last_missing_.push_back(object);
+    if (last_missing_.size() > Undeleter::kQueuedWritesMax + 1)
+      last_missing_.pop_front();
   }
   Result first = ReadPatiently(backup, FirstRead(object), range_.call);
   if (object.type == Type::kJson && absl::IsResourceExhausted(first.status())) {

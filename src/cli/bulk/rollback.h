@@ -10,6 +10,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <deque>
 #include <functional>
 #include <ostream>
 #include <string>
@@ -28,7 +29,7 @@ struct RollbackCounts {
   uint64_t replaced = 0;
   uint64_t restored = 0;
   uint64_t deleted = 0;
-  uint64_t skipped = 0;  // of the replaced and restored ones, those that failed
+  uint64_t skipped = 0;  // could not be replaced or restored
 
   uint64_t changes() const { return replaced + restored + deleted; }
 };
@@ -65,6 +66,9 @@ class Rollback {
   std::vector<ObjectId> deletes_;
   std::vector<Operation> overwrites_;
   size_t overwrite_bytes_ = 0;
+  std::deque<ObjectId> last_missing_;  // that the undeleter may still skip
+  uint64_t not_restored_ = 0;
+  uint64_t not_replaced_ = 0;
 };
 
 }  // namespace dovetail::cli

@@ -33,7 +33,6 @@ namespace dovetail::cli {
 namespace {
 
 constexpr char kMarkerBucket[] = "dovetail:undelete";
-constexpr size_t kQueuedWritesMax = 128;
 constexpr size_t kQueuedBytesMax = 2 << 20;
 // A part that arrived after its object had expired would stay forever.
 constexpr uint64_t kExpiryMarginMs = 5'000;
@@ -291,6 +290,7 @@ absl::Status Undeleter::SkipIfGone() {
 
 void Undeleter::Skip(const ObjectId& object, const absl::Status& why) {
   ++skipped_;
+  if (on_skip_) on_skip_(object);
   progress_ << "dovetail: warning: " << crdt::ToString(object)
             << " is not restored: " << why.message() << std::endl;
 }

@@ -23,6 +23,7 @@
 #include <ostream>
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "absl/status/status.h"
@@ -37,6 +38,8 @@ namespace dovetail::cli {
 
 class Undeleter {
  public:
+  static constexpr size_t kQueuedWritesMax = 128;
+
   // The references must outlive it.
   Undeleter(Client& client, const CallOptions& call, const std::string& prefix,
             std::ostream& progress)
@@ -52,7 +55,13 @@ class Undeleter {
                      std::function<absl::Status()> before_increments);
   // From now on, an object that exists is deleted just before it is written.
   // `replaced` must outlive it.
-  void ReplaceExisting(ReplacedObjects& replaced) { replaced_ = &replaced; }
+  // `on_skip` hears of each object that is not restored. That is one of the
+  // last kQueuedWritesMax that were added, or was passed to Skip().
+  void ReplaceExisting(ReplacedObjects& replaced,
+                       std::function<void(const ObjectId&)> on_skip) {
+    replaced_ = &replaced;
+    on_skip_ = std::move(on_skip);
+  }
   // Takes the lines of an export, in its order.
   absl::Status Add(const ObjectId& object, const std::string& line);
   // After the last line of an object. The next Add() or Finish() implies it.
@@ -131,6 +140,7 @@ class Undeleter {
   ObjectId object_;
   uint64_t first_line_hash_ = 0;
   ReplacedObjects* replaced_ = nullptr;
+  std::function<void(const ObjectId&)> on_skip_;
   bool skips_ = false;
   Sequence* large_ = nullptr;  // set while object_ has a marker
   std::string marker_head_;    // the fields that do not change
