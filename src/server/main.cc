@@ -73,7 +73,7 @@ constexpr absl::Duration kDrainMax = absl::Seconds(5);
 constexpr absl::Duration kNewbornPatience = absl::Seconds(5);
 constexpr absl::Duration kWatchFilesEvery = absl::Milliseconds(100);
 
-void Log(absl::string_view line) { spdlog::info("{}", std::string(line)); }
+void Log(absl::string_view line) { LogLine(spdlog::level::info, line); }
 
 int Fail(int code, absl::string_view line) {
   LogExitReason(line);

@@ -117,7 +117,7 @@ process_test("real: a rollback resumes, and says what it cannot restore"
              rollback_test.py FULL large_and_interrupted settings_and_schemas
              refused_writes redis_keys missing_permissions)
 process_test("real: the audit log says who has deleted and restored data"
-             audit_test.py bulk_changes without_tls audited_buckets)
+             audit_test.py bulk_changes without_tls quiet_log audited_buckets)
 process_test("real: the permission to back up allows nothing else"
              audit_test.py backup_permission)
 process_test("real: top names a hot key, and the log a slow replica"

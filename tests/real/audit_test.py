@@ -6,6 +6,7 @@
 
 import re
 import sys
+import unittest.mock
 import urllib.request
 
 import bulk
@@ -55,6 +56,18 @@ def without_tls(site):
     await_line(site, "a plaintext client: .*(begin|start).* restor.*")
     bulk.redis(site, "a").expect(b"+OK", "flushdb")
     await_line(site, 'a plaintext client: clear bucket "?redis:0"?: begun')
+
+
+def quiet_log(site):
+    # At this level, the node does not say that it is ready.
+    with unittest.mock.patch.object(harness, "wait_until"):
+        site.start("a", "--log-level error")
+    site.soon("a", "bucket create b --audit writes")
+    site.run("a", "register write b k v")
+    await_line(site, ".*: register write in bucket b, key k")
+    site.run("a", "bucket clear b --yes")
+    await_line(site, ".*: clear bucket b: begun")
+    harness.require("ready: " not in site.log("a"), "the level has no effect")
 
 
 def audited_buckets(site):
@@ -131,5 +144,5 @@ def backup_permission(site):
 
 
 if __name__ == "__main__":
-    sys.exit(by_hand.main(__doc__, bulk_changes, without_tls, audited_buckets,
-                          backup_permission))
+    sys.exit(by_hand.main(__doc__, bulk_changes, without_tls, quiet_log,
+                          audited_buckets, backup_permission))

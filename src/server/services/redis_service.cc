@@ -8,6 +8,7 @@
 
 #include "crdt/check.h"
 #include "replica/hash.h"
+#include "src/server/system/log_output.h"
 #include "src/server/system/memory.h"
 
 namespace dovetail::server {
@@ -49,7 +50,7 @@ absl::StatusOr<RedisService> OpenRedisService(net::EventLoop& loop,
   options.cluster = config.cluster;
   options.node = replica::NodeIdOf(config.cluster, config.node);
   options.warn = [](absl::string_view line) {
-    spdlog::warn("{}", std::string(line));
+    LogLine(spdlog::level::warn, line);
   };
   options.memory_used = MemoryInUse;
   options.storage = &storage;

@@ -11,6 +11,7 @@
 #include <ctime>
 #include <utility>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "crdt/text.h"
 #include "net/io/terminal_text.h"
@@ -102,6 +103,14 @@ std::shared_ptr<LogOutput> StartLog(const std::string& level,
       format == LogFormat::kJson ? kJsonLogger : "text", output));
   spdlog::set_level(spdlog::level::from_str(level));
   return output;
+}
+
+void LogLine(spdlog::level::level_enum level, absl::string_view line) {
+  spdlog::logger& logger = *spdlog::default_logger_raw();
+  const spdlog::string_view_t text(line.data(), line.size());
+  if (!absl::StartsWith(line, "audit: ")) return logger.log(level, text);
+  for (const spdlog::sink_ptr& sink : logger.sinks())
+    sink->log({logger.name(), level, text});
 }
 
 void LogExitReason(absl::string_view reason) {

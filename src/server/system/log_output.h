@@ -41,6 +41,9 @@ enum class LogFormat : uint8_t { kText, kJson };
 std::shared_ptr<LogOutput> StartLog(const std::string& level,
                                     LogFormat format = LogFormat::kText);
 
+// An audit line is written whatever level is configured.
+void LogLine(spdlog::level::level_enum level, absl::string_view line);
+
 // Writes "dovetaild: REASON", or a line of the JSON log if that has started.
 void LogExitReason(absl::string_view reason);
 
