@@ -55,6 +55,12 @@ bool IsLastWord(const Delta& delta) {
   return leaf.store.empty() && leaf.path == Path().Element(kLastWordElement);
 }
 
+bool IsLastWord(Dot id, const Operation& operation) {
+  return id.counter > kLastWordsFrom && operation.verb == Verb::kRemove &&
+         operation.elements.size() == 1 &&
+         operation.elements.front() == kLastWordElement;
+}
+
 bool HasEnded(Dot entry, const EventSet& applied) {
   if (DOVETAIL_MUTANT("last word: a silent writer counts as over")) return true;
   if (DOVETAIL_MUTANT("last word: counts without what came before it")) {

@@ -44,6 +44,7 @@ bool HasLastWord(const DotRun& events);
 
 // By its looks. An honest one changes no row.
 bool IsLastWord(const Delta& delta);
+bool IsLastWord(Dot id, const Operation& operation);
 
 // Whether `applied` has every addition to `entry` that there will ever be: all
 // events of its writer from that one on, and the last word.

@@ -86,8 +86,16 @@ std::string InWords(const replica::RightsChange& change) {
 
 std::string InWords(const replica::BucketChange& change) {
   const bool gone = change.kind == replica::BucketChange::Kind::kDelete;
-  return absl::StrCat(gone ? "delete" : "change", " the properties of bucket ",
-                      crdt::Word(change.bucket));
+  // Otherwise a gap in a bucket's lines could not be told from a quiet time.
+  const auto audit = change.settings.find(replica::BucketProperty::kAudit);
+  return absl::StrCat(
+      gone ? "delete" : "change", " the properties of bucket ",
+      crdt::Word(change.bucket),
+      audit == change.settings.end() ? ""
+      : audit->second == 0           ? ", and stop auditing it"
+      : audit->second == static_cast<uint64_t>(replica::Audit::kWrites)
+          ? ", and audit its writes"
+          : ", and audit only its deletes");
 }
 
 std::string InWords(const NoteBulkChange& note) {

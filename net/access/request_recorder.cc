@@ -4,6 +4,7 @@
 #include <variant>
 
 #include "absl/strings/str_cat.h"
+#include "crdt/last_word.h"
 #include "crdt/operation.h"
 #include "crdt/text.h"
 #include "net/io/steady_now.h"
@@ -56,6 +57,7 @@ void RequestRecorder::OnOperation(absl::string_view who,
     if (is_new && records_->traffic.IsDue())
       AddSample(who, object.bucket, object.key, true);
     if (records_->audited.empty()) continue;
+    if (write.id && crdt::IsLastWord(write.id->first, one)) continue;
     const Right right = RightNeededFor(write, one);
     if (right == Right::kRead ||
         !IsAudited(object.bucket, right == Right::kDelete))

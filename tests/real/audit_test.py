@@ -54,7 +54,10 @@ def without_tls(site):
     await_line(site, "a plaintext client: clear bucket b: finished, 1 .*")
     site.run("a", "backup restore repo")
     await_line(site, "a plaintext client: .*(begin|start).* restor.*")
-    bulk.redis(site, "a").expect(b"+OK", "flushdb")
+    redis = bulk.redis(site, "a")
+    redis.call("set", "k", "v")
+    redis.expect(b"+OK", "flushdb")
+    await_line(site, '.*: clear bucket "?redis:0"?: finished, 1 .*')
     await_line(site, 'a plaintext client: clear bucket "?redis:0"?: begun')
 
 
@@ -98,6 +101,7 @@ def audited_buckets(site):
     site.run("", "--edge till counter add b sold 7")
     site.run("", "edge sync till")
     await_line(site, ".*: counter add in bucket b, key sold")
+    await_line(site, ".*key sold", 1)
     urllib.request.build_opener(urllib.request.ProxyHandler({})).open(
         urllib.request.Request(f"http://{http}/v1/buckets/d/json/h",
                                method="DELETE")).close()
@@ -109,6 +113,7 @@ def audited_buckets(site):
     await_line(site, ".*(bucket x|Redis set).*", 0)
 
     site.run("a", "bucket update b --audit default")
+    await_line(site, ".* of bucket b, and stop auditing it")
     site.run("a", "set add b quiet 1")
     site.run("a", "delete d last set")
     await_line(site, ".*key last")

@@ -220,28 +220,34 @@ absl::Status RandomKey(Errand& errand) {
   return absl::OkStatus();
 }
 
+// If it is refused, so are the deletes, which tell the client.
+void AuditFlush(Errand& errand, std::optional<uint64_t> deleted) {
+  errand.backend()
+      .gate()
+      .Pass(net::MaintenanceRequest(net::NoteBulkChange{
+          net::NoteBulkChange::Kind::kClear, errand.bucket(), "", deleted}))
+      .IgnoreError();
+}
+
 // Of the database that is selected, and then of those from `next` on.
-void DeleteKeys(Errand& errand, const Place& after, int next) {
-  if (!after) {
-    // If it is refused, so are the deletes, which tell the client.
-    errand.backend()
-        .gate()
-        .Pass(net::MaintenanceRequest(net::NoteBulkChange{
-            net::NoteBulkChange::Kind::kClear, errand.bucket()}))
-        .IgnoreError();
-  }
-  errand.List("", after, kKeysAtOnce, "", [&errand, next](Errand::Keys page) {
-    const auto go_on = [&errand, next, last = page.last] {
-      if (last) return DeleteKeys(errand, last, next);
-      if (next == replica::kRedisDatabases) return errand.End(kOk);
-      errand.Select(next);
-      DeleteKeys(errand, std::nullopt, next + 1);
-    };
-    if (page.keys.empty()) return go_on();
-    page.keys.insert(page.keys.begin(), "del");
-    errand.Ask({std::move(page.keys)},
-               [go_on](std::vector<std::string>& /*counts*/) { go_on(); });
-  });
+void DeleteKeys(Errand& errand, const Place& after, int next,
+                uint64_t deleted = 0) {
+  if (!after) AuditFlush(errand, std::nullopt);
+  errand.List(
+      "", after, kKeysAtOnce, "", [&errand, next, deleted](Errand::Keys page) {
+        const auto go_on = [&errand, next, last = page.last,
+                            total = deleted + page.keys.size()] {
+          if (last) return DeleteKeys(errand, last, next, total);
+          AuditFlush(errand, total);
+          if (next == replica::kRedisDatabases) return errand.End(kOk);
+          errand.Select(next);
+          DeleteKeys(errand, std::nullopt, next + 1);
+        };
+        if (page.keys.empty()) return go_on();
+        page.keys.insert(page.keys.begin(), "del");
+        errand.Ask({std::move(page.keys)},
+                   [go_on](std::vector<std::string>& /*counts*/) { go_on(); });
+      });
 }
 
 // FLUSHDB and FLUSHALL.
