@@ -11,6 +11,13 @@ set -eu
 [ $# -eq 1 ] || { echo "usage: $0 DIR" >&2; exit 2; }
 name=$(date -u +%Y%m%dT%H%M%SZ)
 
+# restic runs in DIR below, where relative paths would name other files.
+absolute() { if [ -e "$1" ]; then readlink -f -- "$1"; else printf '%s\n' "$1"; fi; }
+for variable in RESTIC_REPOSITORY RESTIC_REPOSITORY_FILE RESTIC_PASSWORD_FILE \
+  RESTIC_CACHE_DIR AWS_SHARED_CREDENTIALS_FILE; do
+  if value=$(printenv "$variable"); then export "$variable=$(absolute "$value")"; fi
+done
+
 # Never `restic init`: with a mistyped address, that would hide the old backups.
 restic cat config >/dev/null
 dovetail backup create "$name" --to "$1"

@@ -111,5 +111,17 @@ def total_loss(site):
     bulk.require_same(bulk.restored(site, "recovered"), wanted, "restored")
 
 
+def relative_paths(site):
+    site.found("a")
+    pathlib.Path("password").write_text("secret")
+    job = Job(site, {"RESTIC_REPOSITORY": "restic",
+                     "RESTIC_PASSWORD_FILE": "password"})
+    del job.environment["DOVETAIL_IDENTITY"]
+    job.run("restic", "init")
+    job.run()
+    job.run("restic", "restore", "latest", "--target", "recovered")
+    site.run("", "backup verify recovered", ": good")
+
+
 if __name__ == "__main__":
-    sys.exit(by_hand.main(__doc__, total_loss))
+    sys.exit(by_hand.main(__doc__, total_loss, relative_paths))
