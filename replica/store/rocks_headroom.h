@@ -8,7 +8,8 @@
 #include <cstdint>
 #include <map>
 #include <mutex>
-#include <utility>
+#include <string>
+#include <vector>
 
 namespace dovetail::replica {
 
@@ -23,29 +24,33 @@ class CompactionHeadroom {
     const std::lock_guard lock(mutex_);
     running_[job] += bytes;
   }
-  // Its inputs are deleted a moment later, so it counts until the second tick.
-  void OnEnded(int job) {
+  // What it has written counts until its `inputs` are deleted, which frees as
+  // much. There are none if it has failed.
+  void OnEnded(int job, const std::vector<std::string>& inputs) {
     const std::lock_guard lock(mutex_);
-    if (const auto ended = running_.extract(job)) ended_ += ended.mapped();
+    const auto ended = running_.extract(job);
+    if (!ended) return;
+    for (const std::string& file : inputs)
+      obsolete_[file] = ended.mapped() / inputs.size();
   }
-  void OnTick() {
+  void OnDeleted(const std::string& file) {
     const std::lock_guard lock(mutex_);
-    ended_earlier_ = std::exchange(ended_, 0);
+    obsolete_.erase(file);
   }
 
   uint64_t bytes() const {
     const std::lock_guard lock(mutex_);
-    uint64_t written = ended_ + ended_earlier_;
+    uint64_t written = 0;
     for (const auto& [job, bytes] : running_) written += bytes;
+    for (const auto& [file, bytes] : obsolete_) written += bytes;
     return table_bytes_ - std::min(table_bytes_, written);
   }
 
  private:
   mutable std::mutex mutex_;
   uint64_t table_bytes_ = 0;
-  std::map<int, uint64_t> running_;  // bytes by job
-  uint64_t ended_ = 0;
-  uint64_t ended_earlier_ = 0;
+  std::map<int, uint64_t> running_;           // bytes by job
+  std::map<std::string, uint64_t> obsolete_;  // each input's share, by name
 };
 
 }  // namespace dovetail::replica

@@ -64,7 +64,6 @@ double AgeCutoff(const rocksdb::ColumnFamilyMetaData& files,
 void SpaceReclaimer::Tick() {
   const uint64_t tick = ++ticks_;
   NoteMemtables();
-  space_.headroom().OnTick();
   if (shrinkage_ < 0) shrinkage_ = 0;
   // A failure to measure also fails commits, which report it.
   const bool is_short = space_.Measure().value_or(UINT64_MAX) <

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstddef>
 #include <optional>
+#include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "crdt/check.h"
@@ -18,6 +19,10 @@ thread_local bool thread_compacts = false;
 // If it compacts the rows.
 thread_local std::optional<int> thread_rows_job;
 
+std::string FileNameOf(const std::string& path) {
+  return path.substr(path.rfind('/') + 1);
+}
+
 class CompactionMarker final : public rocksdb::EventListener {
  public:
   explicit CompactionMarker(CompactionHeadroom& headroom)
@@ -30,7 +35,15 @@ class CompactionMarker final : public rocksdb::EventListener {
   }
   void OnCompactionCompleted(rocksdb::DB*,
                              const rocksdb::CompactionJobInfo& job) override {
-    headroom_.OnEnded(job.job_id);
+    std::vector<std::string> inputs;
+    if (job.status.ok()) {
+      for (const std::string& path : job.input_files)
+        inputs.push_back(FileNameOf(path));
+    }
+    headroom_.OnEnded(job.job_id, inputs);
+  }
+  void OnTableFileDeleted(const rocksdb::TableFileDeletionInfo& file) override {
+    headroom_.OnDeleted(FileNameOf(file.file_path));
   }
   void OnSubcompactionCompleted(const rocksdb::SubcompactionJobInfo&) override {
     thread_compacts = false;

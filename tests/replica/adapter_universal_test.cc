@@ -89,7 +89,6 @@ TEST_CASE("Universal compaction: a full disk has room to compact everything") {
   absl::Status refusal;
   for (int round = 0; round < 3; ++round) {
     it.storage->ReclaimSpace();
-    it.storage->ReclaimSpace();
     while ((refusal = it.Write(UINT32_MAX)).ok()) it.storage->ReclaimSpace();
     const uint64_t before = it.storage->stats().rows_written_bytes;
     it.Compact();
@@ -106,6 +105,20 @@ TEST_CASE("Universal compaction: a full disk has room to compact everything") {
   }
   SUBCASE("leveled compaction releases the headroom") { it.Open(false); }
   for (int i = 0; i < 50; ++i) REQUIRE(it.Write(UINT32_MAX).ok());
+}
+
+TEST_CASE("Universal compaction: the headroom is back when a compaction ends") {
+  CompactedDatabase it(true);
+  for (int i = 0; i < 1000; ++i) REQUIRE(it.Write(UINT32_MAX).ok());
+  it.storage->RequestCompaction();
+  // A tick starts it, and none follows its end.
+  while (it.storage->compaction().running &&
+         it.storage->compaction().step.empty())
+    it.storage->ReclaimSpace();
+  WaitUntil([&] {
+    return !it.storage->compaction().running &&
+           10 * it.storage->compaction_headroom_bytes() > 9 * it.FileBytes();
+  });
 }
 
 TEST_CASE("Universal compaction: overwritten blobs are reclaimed") {
