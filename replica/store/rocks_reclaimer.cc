@@ -207,6 +207,34 @@ absl::Status SpaceReclaimer::CheckNotPinned(Family family) {
              : PinnedByBackups();
 }
 
+// A universal compaction that ran out of room would have taken the space of
+// removals meanwhile, and freed nothing.
+absl::Status SpaceReclaimer::CheckFits(Family family) {
+  if (!database_.IsUniversal(family)) return absl::OkStatus();
+  const Estimate found = EstimateOf(family);
+  const double live_share =
+      1 - static_cast<double>(found.garbage) /
+              static_cast<double>(std::max<uint64_t>(found.bytes, 1));
+  const rocksdb::ColumnFamilyMetaData files = FilesOfFamily(database_, family);
+  // Overwritten rows are not known as garbage, but they are in other runs.
+  uint64_t largest_run = 0;
+  for (const rocksdb::LevelMetaData& level : files.levels) {
+    if (level.level > 0) largest_run = std::max(largest_run, level.size);
+    for (const rocksdb::SstFileMetaData& file : level.files)
+      largest_run = std::max(largest_run, file.size);
+  }
+  const auto needed =
+      static_cast<uint64_t>(live_share * static_cast<double>(largest_run));
+  DOVETAIL_ASSIGN_OR_RETURN(const uint64_t free, space_.Measure());
+  if (needed + FreeBytesRequired(SpaceUse::kRemoval, space_.reserve_bytes()) <=
+      free)
+    return absl::OkStatus();
+  return absl::ResourceExhaustedError(absl::StrCat(
+      "universal compaction would write about ", needed,
+      " bytes at once, but only ", free,
+      " are free; delete more data, or restart with compaction = \"leveled\""));
+}
+
 uint64_t SpaceReclaimer::BytesOnDisk() {
   uint64_t bytes = 0;
   // Memtables stand for their write-ahead logs.
@@ -247,6 +275,7 @@ absl::Status SpaceReclaimer::Reclaim(Family family,
                                      uint64_t bytes_per_garbage) {
   DOVETAIL_RETURN_IF_ERROR(CheckNotPinned(family));
   DOVETAIL_RETURN_IF_ERROR(Flush(family));
+  DOVETAIL_RETURN_IF_ERROR(CheckFits(family));
   NoteMemtables();
   const int64_t shrinkage =
       family == Family::kRows ? shrinkage_.exchange(0) : 0;

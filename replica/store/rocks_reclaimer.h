@@ -70,6 +70,7 @@ class SpaceReclaimer {
   // Free bytes beyond the reserve and the headroom.
   absl::StatusOr<uint64_t> SpareBytes();
   absl::Status CheckNotPinned(Family family);
+  absl::Status CheckFits(Family family);
   uint64_t BytesOnDisk();
 
   void NoteMemtables();

@@ -121,6 +121,23 @@ TEST_CASE("Universal compaction: the headroom is back when a compaction ends") {
   });
 }
 
+TEST_CASE("Universal compaction: one that cannot fit is not begun") {
+  CompactedDatabase it(true);
+  for (int i = 0; i < 2000; ++i) REQUIRE(it.Write(UINT32_MAX).ok());
+  it.Compact();
+  it.Open(true);
+  it.files->SetCapacity(it.FileBytes() * 3 / 2);
+  it.storage->RequestCompaction();
+  WaitUntil([&] {
+    it.storage->ReclaimSpace();
+    return !it.storage->compaction().running;
+  });
+  CHECK(absl::StrContains(it.storage->compaction().error, "leveled"));
+  CHECK(it.storage->stats().rows_written_bytes == 0);
+  it.DeleteAll();
+  it.AwaitFileBytesBelow(1 << 20);
+}
+
 TEST_CASE("Universal compaction: overwritten blobs are reclaimed") {
   CompactedDatabase it(true);
   for (int i = 0; i < 1500; ++i) REQUIRE(it.Write(1000, 4000).ok());
