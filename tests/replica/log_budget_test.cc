@@ -77,6 +77,18 @@ TEST_CASE("Log budget: within it a log waits for an owner that is away") {
   CHECK(LogBytes(cluster, 0) == 0);
 }
 
+TEST_CASE("Log budget: a disk that was full for a moment gives an owner up") {
+  Cluster cluster(3, 2, Options());
+  Part(cluster, 2);
+  Write(cluster, 10'000, 2);
+  cluster.disk(0).SetAdmitted(SpaceUse::kRemoval);
+  cluster.Write(0, WriteTo("refused", "x")).IgnoreError();
+  cluster.disk(0).SetAdmitted(SpaceUse::kNewData);
+  Pass(cluster, 20, 2);
+  CHECK(cluster.at(0).stats().log_given_up > 0);
+  CHECK(cluster.at(1).stats().log_given_up == 0);
+}
+
 TEST_CASE(
     "Log budget: beyond it the owner is given up, and ranges bring it up") {
   Cluster cluster(3, 2, Options());
