@@ -54,9 +54,12 @@ void DamagedBlobs::OnUnreadable(Family family, const std::string& key,
   }
   ++single_reports_;
   reports_[next_number_++] = {family, {key}};
+  // A node that finds this in its log at a start exits, and says what to do.
   database_.Log(
-      "a value in a blob file cannot be read and will be dropped once another "
-      "owner of it is up: " +
+      std::string(family == Family::kLog
+                      ? "an entry of the delta log cannot be read: "
+                      : "a value in a blob file cannot be read and will be "
+                        "dropped once another owner of it is up: ") +
       why.ToString());
 }
 
