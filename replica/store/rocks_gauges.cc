@@ -60,7 +60,9 @@ void RocksGauges::UpdateSizes() {
   uint64_t files = 0;
   for (size_t i = 0; i < kFamilyCount; ++i) {
     const auto family = static_cast<Family>(i);
-    live += database_.Property(family, Properties::kEstimateLiveDataSize);
+    // The log is truncated soon, and is not moved with a partition.
+    if (family != Family::kLog)
+      live += database_.Property(family, Properties::kEstimateLiveDataSize);
     files += database_.Property(family, Properties::kLiveSstFilesSize) +
              database_.Property(family, Properties::kLiveBlobFileSize);
   }
