@@ -144,7 +144,11 @@ export async function freeze(page) {
   const paused = new Promise((resolve) =>
     session.once("Debugger.paused", resolve),
   );
-  await session.send("Debugger.pause");
+  // Browsers freeze a page between tasks. Debugger.pause could also stop it
+  // between the start of a transaction and its commit.
+  await session.send("Runtime.evaluate", {
+    expression: "setTimeout(() => { debugger; })",
+  });
   await paused;
   return async () => {
     await session.send("Debugger.resume");
