@@ -73,7 +73,11 @@ async function visit(t, name) {
   const errors = [];
   t.after(() => browser.close());
   const page = await browser.newPage();
-  page.on("pageerror", (error) => errors.push(String(error)));
+  page.on("pageerror", (error) => {
+    // Firefox reports it if a device goes offline while it is connecting.
+    if (!/connection to (the server at )?ws:/.test(error.message))
+      errors.push(String(error));
+  });
   page.on("dialog", (dialog) => dialog.accept());
   const folder = name === "chrome" && env.DOVETAIL_SCREENSHOTS;
   const deviceScaleFactor = folder ? 1.5 : 1;
