@@ -51,7 +51,7 @@ class Optimized(unittest.TestCase):
         with tempfile.TemporaryDirectory() as folder:
             trace = output(
                 "gdb", "--batch", "--nx", "-ex", "set breakpoint pending on",
-                "-ex", "break accept4", "-ex", "run", "-ex", "backtrace",
+                "-ex", "break listen", "-ex", "run", "-ex", "backtrace",
                 "--args", NODE, "--cluster", "test", "--node", "a",
                 "--data-dir", f"{folder}/a",
                 "--listen", f"127.0.0.1:{free_port(taken)}",
