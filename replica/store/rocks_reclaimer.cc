@@ -264,8 +264,10 @@ absl::Status SpaceReclaimer::FlushAll() {
   absl::Status status;
   for (const Family family : kReclaimOrder) {
     // While compactions find no room, more small files would stall writes.
-    constexpr uint64_t kLevel0FilesMax = 8;
-    if (database_.TablesAtLevel(family, 0) < kLevel0FilesMax)
+    const auto trigger =
+        static_cast<uint64_t>(database_.db.GetOptions(database_.handle(family))
+                                  .level0_file_num_compaction_trigger);
+    if (database_.TablesAtLevel(family, 0) < 2 * trigger)
       status.Update(Flush(family));
   }
   return status;
