@@ -23,14 +23,12 @@ TURNS = "--turns 5 --seconds 1"
 # Scripts are under tests/ and get --bin. {previous} has the previous release.
 SECTIONS = {
     "defaults": ["demo/bench.py"],
-    "latency-under-load": ["bench/curve.py --plot docs/latency.svg"],
+    "latency-under-load": ["bench/curve.py --seconds 4 --plot docs/latency.svg"],
     "cluster-size": ["bench/cluster_size.py"],
     "bytes-written": ["bench/disk.py written"],
     "rebuilds": ["bench/disk.py --other {previous} rebuild"],
     "the-previous-release": [
-        f"bench/beside.py --beside {{previous}} {TURNS} {load}"
-        for load in ("--workload a", "--workload c",
-                     "--workload a --no-route")],
+        "bench/beside.py --beside {previous} --turns 9"],
     "comparison-with-redis-and-etcd": [
         f"bench/beside.py --beside {store} {TURNS}"
         for store in ("redis", "kvrocks", "etcd --records 2000")],
