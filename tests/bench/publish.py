@@ -23,7 +23,8 @@ TURNS = "--turns 5 --seconds 1"
 # Scripts are under tests/ and get --bin. {previous} has the previous release.
 SECTIONS = {
     "defaults": ["demo/bench.py"],
-    "latency-under-load": ["bench/curve.py --seconds 4 --plot docs/latency.svg"],
+    "latency-under-load": [
+        "bench/curve.py --seconds 4 --plot docs/latency.svg"],
     "cluster-size": ["bench/cluster_size.py"],
     "bytes-written": ["bench/disk.py written"],
     "rebuilds": ["bench/disk.py --other {previous} rebuild"],

@@ -49,8 +49,8 @@ def verify_without_means(site):
     site.run("a", "backup create x --to repo")
 
     def require_unchecked(why):
-        said = site.run("", "backup verify repo", "could not be checked.*" + why,
-                        status=1)
+        said = site.run("", "backup verify repo",
+                        "could not be checked.*" + why, status=1)
         harness.require("BAD" not in said, said)
         site.run("", "backup verify repo --json", '"checked":false', status=1)
 

@@ -104,8 +104,9 @@ def total_loss(site):
         shutil.rmtree(lost)
     for path in bulk.files_in("s3"):
         stored = pathlib.Path(path).read_bytes()
-        harness.require(MARK.encode() not in stored and b"dovetail" not in stored,
-                        f"{path} is not encrypted")
+        harness.require(
+            MARK.encode() not in stored and b"dovetail" not in stored,
+            f"{path} is not encrypted")
     job = Job(site, secret)
     job.run("restic", "restore", "latest", "--target", "recovered")
     bulk.require_same(bulk.restored(site, "recovered"), wanted, "restored")

@@ -166,7 +166,8 @@ def missing_permissions(site):
     site.run("a", "backup create good --to repo")
     site.run("a", "set add b k bad")
     for lacking, others in (("write", "delete"), ("delete", "write")):
-        identity = secured.client(site, f"no-{lacking}", f"read,list,{others} b",
+        identity = secured.client(site, f"no-{lacking}",
+                                  f"read,list,{others} b",
                                   "all dovetail:undelete")
         site.run("a", f"backup rollback repo b --yes {identity}",
                  f"may not {lacking}", status=1)

@@ -44,9 +44,10 @@ TEST_CASE(
       load.Run(12, rate, "hot", period);
       const TrafficRow key = load.First(TrafficRow::Kind::kKey);
       CHECK(key.key == "hot");
-      CHECK(key.requests() == doctest::Approx(rate / period).epsilon(0.2));
+      CHECK(key.requests() ==
+            doctest::Approx(1.0 * rate / period).epsilon(0.2));
       const TrafficRow bucket = load.First(TrafficRow::Kind::kBucket);
-      CHECK(bucket.writes == doctest::Approx(rate / 2).epsilon(0.2));
+      CHECK(bucket.writes == doctest::Approx(rate / 2.0).epsilon(0.2));
       CHECK(load.First(TrafficRow::Kind::kPartition).name == "3");
       CHECK(load.First(TrafficRow::Kind::kIdentity).name == "client/web");
       CHECK(load.taken < 12 * 500);
