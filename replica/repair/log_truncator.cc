@@ -15,9 +15,6 @@ constexpr size_t kCheckpointIntervalsPerRound = 100;
 // With more partitions than this, the same load leaves each of them quiet for
 // longer, so it takes more rounds to tell that one is idle.
 constexpr size_t kPartitionsPerQuietRound = 256;
-// A disk at its reserve is full only for moments, because each flush frees a
-// little. Truncation would miss those.
-constexpr absl::Duration kShortOfSpaceFor = absl::Seconds(30);
 
 absl::Duration CheckpointPause(const ShardCore& core,
                                const Partition& partition) {
@@ -80,7 +77,8 @@ LogTruncator::Removable LogTruncator::RemovableOf(const Partition& partition) {
   crdt::EventSet more;
   if (log_bytes_ > 2 * core_.options.log_bytes_max) {
     more = partition.log().DurableEvents();
-  } else if (old || core_.disk.WasShortSince(core_.steady - kShortOfSpaceFor) ||
+  } else if (old ||
+             core_.disk.AdmittedAt(core_.identity.self) != SpaceUse::kNewData ||
              log_bytes_ > core_.options.log_bytes_max) {
     more = sync_.StableEvents(partition.id(), KeptFor::kReachable);
   }

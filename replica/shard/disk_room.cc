@@ -7,7 +7,6 @@ namespace dovetail::replica {
 void DiskRoom::Refresh(absl::Duration now) {
   is_short_ =
       now < refuses_until_ || !storage_.CheckSpace(SpaceUse::kNewData).ok();
-  if (is_short_) short_at_ = now;
 }
 
 void DiskRoom::OnCommitFailed(const absl::Status& why, absl::Duration now) {

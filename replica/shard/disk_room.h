@@ -31,7 +31,6 @@ class DiskRoom {
 
   // If false, every check passes.
   bool is_short() const { return is_short_; }
-  bool WasShortSince(absl::Duration time) const { return short_at_ >= time; }
   // Errors: ResourceExhausted.
   absl::Status Check(SpaceUse use, absl::Duration now) const;
   // The first kind of write that the node's disk admits.
@@ -41,7 +40,6 @@ class DiskRoom {
   const NodeId self_;
   Storage& storage_;
   bool is_short_ = false;
-  absl::Duration short_at_ = -absl::InfiniteDuration();
   // After a commit found no room at all, nothing is admitted for a moment.
   absl::Status refusal_;
   absl::Duration refuses_until_ = -absl::InfiniteDuration();
