@@ -39,6 +39,11 @@ void LogTruncator::BeginRound(Now now) {
 }
 
 void LogTruncator::OnTurnCommitted(Now now) {
+  // A disk at its reserve is full only for moments, because each flush frees a
+  // little. The next round would miss them.
+  const bool is_short = core_.disk.is_short();
+  if (!std::exchange(disk_was_short_, is_short) && is_short)
+    next_truncation_ = std::min(next_truncation_, now.steady);
   // By the clock alone, a log would grow without end under faster writes.
   if (next_truncation_ != absl::InfiniteDuration() &&
       2 * (core_.stats.deltas_applied - applied_at_truncation_) >=
@@ -130,7 +135,7 @@ bool LogTruncator::TruncateIdleOrFull(SomePartitions partitions, bool regular) {
     const bool full =
         partition->log().entries() >= core_.options.checkpoint_deltas ||
         partition->log().bytes() > core_.options.log_bytes_max / owned_ ||
-        log_bytes_ > core_.options.log_bytes_max ||
+        log_bytes_ > core_.options.log_bytes_max || core_.disk.is_short() ||
         DOVETAIL_BUGGIFY("truncate: neither idle nor full");
     DOVETAIL_MARK_IF("truncate: full and never idle", full && !log.idle);
     if (budget == 0 || !(log.idle || full || log.emptied_in_part)) {

@@ -70,6 +70,7 @@ class LogTruncator {
   RoundSlices log_slices_{core_};
   absl::Duration next_truncation_ = absl::InfiniteDuration();
   uint64_t applied_at_truncation_ = 0;  // ShardStats::deltas_applied
+  bool disk_was_short_ = false;         // after the previous turn
   // The owned partitions and the size of their logs, at the last round.
   size_t owned_ = 1;
   uint64_t log_bytes_ = 0;

@@ -77,15 +77,15 @@ TEST_CASE("Log budget: within it a log waits for an owner that is away") {
   CHECK(LogBytes(cluster, 0) == 0);
 }
 
-// A known defect: a disk at its reserve is full only for moments, because each
-// flush frees a little, and truncation misses those.
-TEST_CASE("Log budget: a disk that was full for a moment gives an owner up" *
-          doctest::should_fail()) {
+TEST_CASE("Log budget: a disk that was full for a moment gives an owner up") {
   Cluster cluster(3, 2, Options());
   Part(cluster, 2);
   Write(cluster, 10'000, 2);
+  Pass(cluster, 20, 2);
+  REQUIRE(cluster.at(0).stats().log_given_up == 0);
   cluster.disk(0).SetAdmitted(SpaceUse::kRemoval);
   cluster.Write(0, WriteTo("refused", "x")).IgnoreError();
+  cluster.Advance(absl::Milliseconds(1));
   cluster.disk(0).SetAdmitted(SpaceUse::kNewData);
   Pass(cluster, 20, 2);
   CHECK(cluster.at(0).stats().log_given_up > 0);
