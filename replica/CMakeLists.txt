@@ -39,6 +39,7 @@ set(only_for_nodes
   cluster/autopilot_plan.cc
   cluster/autopilot_survey.cc
   cluster/awaited_owners.cc
+  cluster/backup_features.cc
   cluster/broadcast_queue.cc
   cluster/cluster.cc
   cluster/cluster_events.cc

@@ -14,6 +14,7 @@
 #include "crdt/text.h"
 #include "net/io/repeated_log.h"
 #include "net/view_config.h"
+#include "replica/cluster/backup_features.h"
 #include "replica/cluster/plan_estimate.h"
 #include "replica/requests/replica_set.h"
 
@@ -252,21 +253,12 @@ void ShowCost(const replica::Plan& plan, const replica::Cluster& cluster,
 
 absl::Status CheckRestorable(const replica::ClusterConfig& backup,
                              const replica::Cluster& cluster) {
-  using replica::Feature;
-  const replica::FeatureSet enabled = cluster.config().features;
-  if (backup.buckets.Mentions(replica::BucketProperty::kAudit) &&
-      !enabled.Has(Feature::kAudit))
-    return replica::NotEnabledYet("the backup has audited buckets, which");
-  const replica::RightsTable& rights = backup.rights;
-  if (rights.unused()) return absl::OkStatus();
-  DOVETAIL_RETURN_IF_ERROR(cluster.CheckSupported({Feature::kPermissions}));
-  if (rights.HasUsers() && !enabled.Has(Feature::kUsers))
-    return replica::NotEnabledYet("the backup has rules for end users, which");
-  if (rights.HasSharing() && !enabled.Has(Feature::kSharing))
-    return replica::NotEnabledYet("the backup has rules with $*, which");
-  if (rights.GrantsBackups() && !enabled.Has(Feature::kBackupPermission))
-    return replica::NotEnabledYet("the backup has rules with `backup`, which");
-  return absl::OkStatus();
+  if (!backup.rights.unused()) {
+    DOVETAIL_RETURN_IF_ERROR(
+        cluster.CheckSupported({replica::Feature::kPermissions}));
+  }
+  return replica::CheckBackupFeatures(backup,
+                                      cluster.config().features.Names());
 }
 
 }  // namespace

@@ -10,6 +10,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "crdt/check.h"
+#include "replica/cluster/backup_features.h"
 #include "src/backup/divergence.h"
 #include "src/backup/restore_plan.h"
 #include "src/backup/restore_ttls.h"
@@ -75,39 +76,19 @@ absl::Status PrepareRestore(const Config& config,
         " runs an earlier release, which cannot restore permissions and bucket "
         "properties; use an upgraded node"));
   }
+  // The node would ignore the settings of features that it does not know.
+  const absl::Status enabled =
+      replica::CheckBackupFeatures(saved, view.features);
+  if (!enabled.ok())
+    return {enabled.code(), absl::StrCat("restore: ", enabled.message())};
   replica::ClusterConfig tables;
   tables.buckets = saved.buckets;
   tables.rights = saved.rights;
-  if (saved.rights.HasUsers() &&
-      std::ranges::count(view.features, "users") == 0)
-    return replica::NotEnabledYet(
-        "restore: the backup has rules for end users, which");
-  if (saved.rights.HasSharing() &&
-      std::ranges::count(view.features, "sharing") == 0)
-    return replica::NotEnabledYet(
-        "restore: the backup has rules with $*, which");
-  if (saved.rights.GrantsBackups() &&
-      std::ranges::count(view.features, "backup-permission") == 0)
-    return replica::NotEnabledYet(
-        "restore: the backup has rules with `backup`, which");
-  if (saved.buckets.Mentions(replica::BucketProperty::kAudit) &&
-      std::ranges::count(view.features, "audit") == 0)
-    return replica::NotEnabledYet(
-        "restore: the backup has audited buckets, which");
   if (!saved.indexes.All().empty()) {
-    if (std::ranges::count(view.features, "queries") == 0)
-      return replica::NotEnabledYet("restore: the backup has indexes, which");
-    if (std::ranges::count(view.features, "index-wildcards") == 0 &&
-        std::ranges::any_of(saved.indexes.All(),
-                            &replica::IndexDefinition::has_wildcard))
-      return replica::NotEnabledYet(
-          "restore: the backup has indexes with ~*, which");
     tables.features = {replica::Feature::kQueries};
     tables.indexes = saved.indexes;
   }
   if (!saved.schemas.All().empty()) {
-    if (std::ranges::count(view.features, "schemas") == 0)
-      return replica::NotEnabledYet("restore: the backup has schemas, which");
     tables.features.Add({replica::Feature::kSchemas});
     tables.schemas = saved.schemas;
   }
