@@ -58,6 +58,7 @@ void TransferPace::OnRequestTimes(const RequestTimes& times) {
   if (options_.transfer_yield_floor == absl::InfiniteDuration()) return;
   if (!std::exchange(measured_, true)) rate_ = Ceiling();
   const bool moved = std::exchange(moved_, false);
+  has_requests_ = times.requests > 0;
   // A look without a transfer says nothing about what one would cost.
   if (moved) has_spare_ = HasSpareCapacity(times);
   const double most = Ceiling();
@@ -72,7 +73,7 @@ void TransferPace::OnRequestTimes(const RequestTimes& times) {
     ++yields_;
     rate_ = std::max(least_, rate_ * kSlower);
   } else if (!slow && !felt_) {
-    rate_ = std::min(most, rate_ * kFaster);
+    rate_ = is_unthrottled() ? most : std::min(most, rate_ * kFaster);
   }
 }
 

@@ -22,6 +22,7 @@
 //
 // With transfer_uses_spare_capacity it goes on beyond the limit, while requests
 // take hardly longer than usual. Otherwise it is back at the limit at once.
+// A shard without any requests then skips the slow start.
 //
 // No clock here: who drives the shard measures, and says when to look. Who
 // never measures gets the limit in bytes a second alone.
@@ -75,6 +76,12 @@ class TransferPace {
     return std::min(free_at(), now + absl::Milliseconds(250));
   }
 
+  // Both are of the last look, and false before the first.
+  bool has_requests() const { return has_requests_; }
+  bool is_unthrottled() const {
+    return measured_ && !has_requests_ && options_.transfer_uses_spare_capacity;
+  }
+
   // 0: no limit.
   uint64_t bytes_per_second() const { return static_cast<uint64_t>(rate_); }
   // How often it has become slower for the sake of requests.
@@ -100,6 +107,7 @@ class TransferPace {
   bool moved_ = false;      // since the last look
   bool felt_ = false;       // requests were slow when something moved last
   bool has_spare_ = false;  // at the last look
+  bool has_requests_ = false;
   std::optional<absl::Duration> usual_;
   uint64_t yields_ = 0;
 };

@@ -178,8 +178,11 @@ void RangeSource::Answer(NodeId from, PartitionId id, const RangeQuery& query,
   answer.ticket = query.ticket;
   answer.status = MayTell(from, partition, query);
   size_t bytes = 0;
-  const size_t chunks =
-      std::clamp<size_t>(query.chunks, 1, RangeQuery::kChunksMax);
+  // Requests wait behind a large answer, which only distance makes necessary.
+  const bool keeps_it_short =
+      pace_.has_requests() && core_.RoundTripTo(from) == absl::ZeroDuration();
+  const size_t chunks = std::clamp<size_t>(
+      query.chunks, 1, keeps_it_short ? 1 : RangeQuery::kChunksMax);
   const size_t bytes_max = chunks * core_.options.range_chunk_bytes;
   uint64_t rows_left = chunks * kRowsPerAnswer;
   uint64_t sum_rows = DOVETAIL_BUGGIFY("ranges: few rows are read for sums")

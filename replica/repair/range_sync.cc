@@ -300,9 +300,14 @@ void RangeSync::SendQuery(PartitionId id, Session& session, Now now) {
 void RangeSync::Send(PartitionId id, Session& session, RangeQuery query,
                      Now now) {
   if (session.kind == Kind::kCatchUp &&
-      core_.RoundTripTo(session.source) > absl::ZeroDuration() &&
-      core_.Supports(session.source, Feature::kWideArea))
-    query.chunks = window_.ChunksFor(CountTransfers());
+      core_.Supports(session.source, Feature::kWideArea)) {
+    if (core_.RoundTripTo(session.source) > absl::ZeroDuration()) {
+      query.chunks = window_.ChunksFor(CountTransfers());
+    } else if (pace_.is_unthrottled()) {
+      query.chunks = TransferWindow::ChunksWhileIdle(
+          session.chunks, now.steady - session.asked_at);
+    }
+  }
   session.chunks = query.chunks;
   session.asked_at = now.steady;
   // TCP's slow start may take several round trips for one answer.

@@ -33,6 +33,15 @@ class TransferWindow {
         std::clamp<size_t>(share, 1, RangeQuery::kChunksMax));
   }
 
+  // Of a query on a LAN, by a shard that has no requests to delay. Every answer
+  // costs a seek in each sorted run, so larger ones take less CPU. They shrink
+  // if the previous one was slow, because gossip shares the link.
+  static uint8_t ChunksWhileIdle(uint8_t previous, absl::Duration took) {
+    constexpr absl::Duration kSlow = absl::Milliseconds(100);
+    return static_cast<uint8_t>(std::clamp<int>(
+        took < kSlow ? previous + 1 : previous / 2, 1, RangeQuery::kChunksMax));
+  }
+
   // `took`: from the query until the next one may be sent.
   void OnAnswer(NodeId from, uint8_t chunks, absl::Duration measured,
                 absl::Duration took) {

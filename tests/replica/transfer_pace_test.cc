@@ -84,6 +84,58 @@ TEST_CASE("Pace: it exceeds the limit only while requests do not notice") {
   CHECK(moving.After(kSlow, 7) == kLeast);
 }
 
+TEST_CASE("Pace: only a shard without requests skips the slow start") {
+  ShardOptions options;
+  options.transfer_uses_spare_capacity = true;
+  for (const RequestTimes& times : {kNone, kQuick}) {
+    Moving moving(options);
+    moving.pace().OnRequestTimes(times);
+    CHECK((moving.After(times) > kMost) == (times.requests == 0));
+  }
+}
+
+constexpr size_t kChunkBytes = 4096;
+
+// In bytes, of a bootstrap in which each answer takes `delay`.
+size_t LargestAnswer(const RequestTimes& source, const RequestTimes& receiver,
+                     absl::Duration delay) {
+  ShardOptions options;
+  options.transfer_uses_spare_capacity = true;
+  options.range_chunk_bytes = kChunkBytes;
+  Cluster cluster(2, 1, options);
+  cluster.Part(0, 1);
+  for (int i = 0; i < 400; ++i) {
+    REQUIRE(
+        cluster.Write(0, WriteTo(absl::StrCat(i), std::string(500, 'v'))).ok());
+  }
+  cluster.network().clear();
+  cluster.ForgetLog(0);
+  cluster.Meet(0, 1);
+  size_t largest = 0;
+  for (int i = 0; i < 10'000 && cluster.at(1).stats().range_syncs_done == 0;
+       ++i) {
+    cluster.at(0).HandleRequestTimes(source);
+    cluster.at(1).HandleRequestTimes(receiver);
+    cluster.Advance(delay);
+    for (size_t left = cluster.network().size(); left > 0; --left) {
+      const auto& body = cluster.network().front().message.body;
+      if (const auto* answer = std::get_if<RangeAnswer>(&body))
+        largest = std::max(largest, BytesOf(answer->parts));
+      cluster.Deliver(0);
+    }
+  }
+  REQUIRE(cluster.at(1).stats().range_syncs_done == 1);
+  return largest;
+}
+
+TEST_CASE("Pace: answers grow only between idle nodes on a fast link") {
+  constexpr absl::Duration kFast = absl::Milliseconds(2);
+  CHECK(LargestAnswer(kNone, kNone, kFast) > 4 * kChunkBytes);
+  CHECK(LargestAnswer(kQuick, kNone, kFast) < 2 * kChunkBytes);
+  CHECK(LargestAnswer(kNone, kQuick, kFast) < 2 * kChunkBytes);
+  CHECK(LargestAnswer(kNone, kNone, absl::Milliseconds(100)) < 2 * kChunkBytes);
+}
+
 // How many rows move in that time, a thousand at once, with looks between.
 uint64_t RowsMovedIn(absl::Duration time, uint32_t shards,
                      const RequestTimes& after_rows,
