@@ -50,7 +50,9 @@ void UseUniversalCompaction(rocksdb::ColumnFamilyOptions& family) {
   family.target_file_size_base *= 4;
   family.target_file_size_multiplier = 1;
   // These count sorted runs, each of which a read may have to search.
-  family.level0_file_num_compaction_trigger = 10;
+  family.level0_file_num_compaction_trigger = 16;
+  family.level0_slowdown_writes_trigger = 36;
+  family.level0_stop_writes_trigger = 52;
   // By default, all rows would be rewritten every 30 days.
   family.ttl = 0;
   family.periodic_compaction_seconds = 0;
