@@ -7,7 +7,6 @@
 #include "crdt/last_word.h"
 #include "crdt/operation.h"
 #include "crdt/text.h"
-#include "net/io/steady_now.h"
 
 namespace dovetail::net {
 
@@ -97,7 +96,7 @@ void RequestRecorder::AddSample(absl::string_view who, absl::string_view bucket,
                                 absl::string_view key, bool writes) {
   records_->traffic.Add(
       {who, bucket, key, records_->partition_of(bucket, key), writes},
-      SteadyNow());
+      records_->clock());
 }
 
 bool RequestRecorder::IsAudited(absl::string_view bucket, bool deletes) const {

@@ -13,6 +13,7 @@
 #include "absl/strings/string_view.h"
 #include "crdt/command_set.h"
 #include "net/client_types.h"
+#include "net/io/steady_now.h"
 #include "replica/access/rights.h"
 #include "replica/bucket_properties.h"
 #include "replica/measure/traffic_sample.h"
@@ -27,6 +28,7 @@ struct RequestRecords {
   // Of a bucket and a key.
   std::function<replica::PartitionId(absl::string_view, absl::string_view)>
       partition_of;
+  std::function<absl::Duration()> clock = SteadyNow;
   absl::flat_hash_map<std::string, replica::Audit> audited = {};
 };
 

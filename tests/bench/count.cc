@@ -178,10 +178,11 @@ Call MakeCall(const std::string& name, size_t keys, size_t first) {
   return call;
 }
 
-// Under Callgrind so few requests come each second that most are sampled, so
-// the counts are an upper bound.
-std::shared_ptr<net::RequestRecords> NewRecords() {
+// Its clock follows `requests`, at 4,000 a second. A busier node samples a
+// smaller share of them.
+std::shared_ptr<net::RequestRecords> NewRecords(const uint64_t& requests) {
   auto records = std::make_shared<net::RequestRecords>();
+  records->clock = [&requests] { return absl::Microseconds(250 * requests); };
   records->partition_of = [](absl::string_view bucket, absl::string_view key) {
     return replica::PartitionOf(bucket, key, kPartitions, true);
   };
@@ -220,6 +221,8 @@ class ThreeNodes {
       RunUntilIdle();
     }
   }
+
+  void StopSampling() { recorder_ = {}; }
 
   void Execute(const Call& call) {
     call.resp.empty() ? SubmitNative(call) : SubmitCommands(call);
@@ -322,10 +325,10 @@ class ThreeNodes {
   replica::Now now_{absl::ZeroDuration(), 1'700'000'000'000};
   std::array<Node, kNodes> nodes_;
   redis::RespParser parser_;
-  net::RequestRecorder recorder_{NewRecords(), nullptr};
   std::vector<net::ClientResult> results_;
   uint64_t submitted_ = 0;
   uint64_t succeeded_ = 0;
+  net::RequestRecorder recorder_{NewRecords(submitted_), nullptr};
 };
 
 // count.py finds it by its name.
@@ -335,14 +338,15 @@ class ThreeNodes {
 }
 
 int Main(const std::vector<std::string>& arguments) {
+  const bool unsampled = arguments.size() == 3 && arguments[2] == "unsampled";
   const auto* const workload =
       std::ranges::find_if(kWorkloads, [&](const CountedWorkload& one) {
-        return (arguments.size() == 2 || arguments.size() == 4) &&
+        return (arguments.size() == 2 || arguments.size() == 4 || unsampled) &&
                arguments[0] == one.name;
       });
   if (workload == std::end(kWorkloads)) {
     std::cerr << "usage: dovetail-count WORKLOAD EMPTY_DIRECTORY "
-                 "[index|schema BUCKET]\n"
+                 "[index BUCKET | schema BUCKET | unsampled]\n"
                  "The workloads use the bucket `bench`:";
     for (const CountedWorkload& one : kWorkloads) std::cerr << ' ' << one.name;
     std::cerr << '\n';
@@ -356,6 +360,7 @@ int Main(const std::vector<std::string>& arguments) {
     indexes.push_back({arguments[3], "/field07"});
   }
   ThreeNodes nodes(arguments[1], indexes, buckets);
+  if (unsampled) nodes.StopSampling();
   std::vector<Call> calls;
   for (size_t i = 0; i < kOperations; i += kInFlight) {
     nodes.Execute(MakeCall(workload->prepared_by, workload->keys, i));

@@ -6,7 +6,8 @@
 Fails if a count is more than 3% above the one recorded in counts.json, or if a
 ratio of two exceeds its limit. WORKLOAD+bench runs with an index on the field
 that it changes, and WORKLOAD+other with an index in another bucket. With @ in
-place of +, that bucket has a schema instead.
+place of +, that bucket has a schema instead. WORKLOAD:unsampled runs without
+the sample that `dovetail top` shows.
 """
 
 import argparse
@@ -24,7 +25,8 @@ WORKLOADS = ("read", "write", "set-add", "get", "set", "lpush", "counter-add",
              "record", "json-write", "json-patch", "json-read",
              "json-write+bench", "json-patch+bench", "json-write+other",
              "write+other", "set-ttl", "set-expired", "json-write@bench",
-             "json-patch@bench", "json-write@other", "write@other")
+             "json-patch@bench", "json-write@other", "write@other",
+             "read:unsampled", "get:unsampled")
 RISE_MAX = 0.03
 RATIOS_MAX = (("json-write", "record", 3),
               ("json-write+bench", "json-write", 1.4),
@@ -34,12 +36,14 @@ RATIOS_MAX = (("json-write", "record", 3),
               ("json-write@bench", "json-write", 1.4),
               ("json-patch@bench", "json-patch", 1.4),
               ("json-write@other", "json-write", 1.01),
-              ("write@other", "write", 1.01))
+              ("write@other", "write", 1.01),
+              ("read", "read:unsampled", 1.02),
+              ("get", "get:unsampled", 1.02))
 
 
 def count(binaries: str, workload: str, profiles: str) -> dict[str, float]:
     name, *extra = workload.replace("+", " index ").replace(
-        "@", " schema ").split()
+        "@", " schema ").replace(":", " ").split()
     with tempfile.TemporaryDirectory() as directory:
         profile = Path(profiles or directory, f"{workload}.callgrind")
         profile.parent.mkdir(parents=True, exist_ok=True)
