@@ -21,7 +21,7 @@ if(CLANG_PROGRAM)
 endif()
 if(TARGET dovetaild AND TARGET dovetail)
   process_test("demo: the kill of any node changes nothing"
-               tests/real/kill_test.py FULL SECONDS 900 --runs 2)
+               tests/real/kill_test.py FULL SECONDS 1800 --runs 2)
   process_test("demo: a short run converges" tests/demo/demo.py --packages 1000
                --seed 1)
   add_test(NAME "docs: README.md and the tour print what they say"

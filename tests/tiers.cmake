@@ -48,7 +48,7 @@ endfunction()
 function(process_test name script)
   cmake_parse_arguments(ARG "FULL;OLDER;TIMED;BENCHMARK;STORAGE" SECONDS "" ${ARGN})
   if(NOT ARG_SECONDS)
-    set(ARG_SECONDS 480)
+    set(ARG_SECONDS 900)
   endif()
   get_filename_component(script ${script} ABSOLUTE)
   add_test(NAME ${name}

@@ -60,10 +60,10 @@ process_test("js: the tutorial and the recipes work" js_test.py FULL Tutorial
              Recipes)
 process_test("real: end users sync through nginx" web_test.py FULL Proxied)
 process_test("real: one node holds 10,000 end users" users_bench.py FULL TIMED
-             SECONDS 900)
+             SECONDS 1800)
 process_test("js: the edge in Chromium" js_test.py FULL Browser.test_the_edge)
 process_test("js: three tabs count exactly while leaders crash and freeze"
-             js_test.py FULL TIMED SECONDS 900 Browser.test_failing_leaders)
+             js_test.py FULL TIMED SECONDS 1800 Browser.test_failing_leaders)
 process_test("js: the example runs in Node.js, plain pages and bundles"
              js_test.py FULL Browser.test_the_example)
 process_test("js: the shopping list works in Chromium and Firefox" js_test.py

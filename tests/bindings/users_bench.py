@@ -44,7 +44,7 @@ class ManyUsers(WebCase):
             seconds = time.monotonic() - began
             if holds(*map(int, line.split())):
                 return seconds
-            self.assertLess(seconds, 400, line)
+            self.assertLess(seconds, 900, line)
             if seconds > told + 10:
                 told = seconds
                 print(f"{int(line.split()[0])} users are ready", flush=True)

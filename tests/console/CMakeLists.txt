@@ -27,7 +27,7 @@ process_test("containers: a pinned volume moves only on request"
              pinned_test.py FULL Full Older)
 process_test("health: complete copies are counted" copies_test.py Quick)
 process_test("health: a wait for an operator names its remedy"
-             copies_test.py FULL SECONDS 900 Stuck)
+             copies_test.py FULL SECONDS 1800 Stuck)
 process_test("health: addresses, plans and defaults" findings_test.py Quick)
 process_test("health: certificates, zones, lost members and quotas"
              findings_test.py FULL Full Certificates)

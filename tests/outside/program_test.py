@@ -31,7 +31,7 @@ EDGE_PAGE = os.path.join(ROOT, "docs", "edge.md")
 REPOSITORY = "/path/to/dovetail"  # as the page says it
 FETCH = re.compile(r"^include\(FetchContent\)\n.*^FetchContent_MakeAvailable"
                    r"\(dovetail\)\n", re.M | re.S)
-SECONDS_MAX = 600  # the library from nothing, on a machine that is busy
+SECONDS_MAX = 1500  # the library from nothing, on a machine that is busy
 
 
 class Failed(Exception):

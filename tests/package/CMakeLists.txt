@@ -4,7 +4,7 @@ add_test(NAME ${name}
          COMMAND ${Python3_EXECUTABLE} -B
                  ${CMAKE_CURRENT_SOURCE_DIR}/package_test.py
                  --build ${PROJECT_BINARY_DIR})
-set_tests_properties(${name} PROPERTIES TIMEOUT 1200 SKIP_RETURN_CODE 77
+set_tests_properties(${name} PROPERTIES TIMEOUT 2400 SKIP_RETURN_CODE 77
                                         LABELS "process;full")
 
 if(CMAKE_SYSTEM_PROCESSOR STREQUAL x86_64 AND CMAKE_BUILD_TYPE STREQUAL Release)

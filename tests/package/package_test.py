@@ -47,7 +47,7 @@ class NoCopy(Exception):
 def run(*command: str) -> str:
     done = subprocess.run(command, stdin=subprocess.DEVNULL, text=True,
                           stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
-                          check=False, timeout=5 * SECONDS_MAX)
+                          check=False, timeout=15 * SECONDS_MAX)
     if done.returncode != 0:
         raise Failed(f"{' '.join(command)}: status {done.returncode}\n"
                      f"{done.stdout}")

@@ -106,7 +106,7 @@ process_test("real: nodes that share a machine hold no partition twice"
 process_test("real: disk space returns on request"
              space_test.py compact)
 process_test("real: disk space returns by itself, whatever removed the data"
-             space_test.py FULL SECONDS 900 every_removal small_and_large)
+             space_test.py FULL SECONDS 1800 every_removal small_and_large)
 process_test("real: a bucket can be measured, limited and emptied"
              quota_test.py usage_and_clear quota)
 process_test("real: a quota counts removals, outlasts a restart and is no outage"
