@@ -87,10 +87,9 @@ constexpr Problem kStalled{kCritical, "stalled", "Not serving requests",
                            "Check its disk and log. Before restarting it:",
                            "dovetail cluster health --can-stop NODE"};
 constexpr char kFreeSpace[] =
-    "Delete data (`dovetail bucket usage` shows where it is), move old backups "
-    "away, enlarge the disk or add a node. With compaction = \"universal\", as "
-    "much as the data takes does not count as free; \"leveled\" releases it. "
-    "To reclaim the space of deleted data at once:";
+    "Delete data (see `dovetail bucket usage`), move old backups away, enlarge "
+    "the disk, add a node or turn off universal compaction. After deleting, "
+    "reclaim the space:";
 constexpr Problem kDiskFull{kCritical,
                             "disk_full",
                             "Disk full, writes are rejected",
