@@ -172,6 +172,8 @@ class Recipes(FeedCase):
     def mirrored(self):
         with contextlib.closing(sqlite3.connect(self.folder / "mirror.db",
                                                 timeout=60)) as db:
+            if not db.execute("PRAGMA table_info(objects)").fetchall():
+                return {}  # the mirror is still starting
             return {json.loads(key): json.loads(value) for key, value in
                     db.execute("SELECT key, value FROM objects")}
 
