@@ -93,6 +93,16 @@ def wipe(nodes: Dovetail) -> None:
     nodes.cluster.wait_ready(node)
 
 
+def await_idle(server: Server) -> None:
+    """Waits for the compactions that a load has left, for up to 5 minutes."""
+    for _ in range(100):
+        before = usage(server.process.pid)["CPU, s"]
+        time.sleep(3)
+        if usage(server.process.pid)["CPU, s"] - before < 0.3:
+            return
+    raise ClusterError("the node is still busy 5 minutes after the load")
+
+
 def bootstrap(options: argparse.Namespace, store: str) -> Figures:
     rows = int(4e6 * options.scale)
     settings = "transfer_mb_per_second = 0\ntransfer_yield_ms = 0"
@@ -120,6 +130,7 @@ def rebuild(options: argparse.Namespace, store: str) -> Figures:
     with dovetail(options, store, "", "ab", 64, 1) as pair:
         pair.bench(f"--records {rows} --value-bytes 1000 --in-flight 1024 "
                    "--w all --timeout 30s --skip-run", native=True)
+        await_idle(pair)
         for _ in range(options.turns):
             wipe(pair)
             began = time.monotonic()
