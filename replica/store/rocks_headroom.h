@@ -40,13 +40,22 @@ class CompactionHeadroom {
 
   uint64_t bytes() const {
     const std::lock_guard lock(mutex_);
-    uint64_t written = 0;
-    for (const auto& [job, bytes] : running_) written += bytes;
-    for (const auto& [file, bytes] : obsolete_) written += bytes;
-    return table_bytes_ - std::min(table_bytes_, written);
+    return table_bytes_ - std::min(table_bytes_, InUse());
+  }
+  // The part that compactions occupy now, and free when they end.
+  uint64_t bytes_in_use() const {
+    const std::lock_guard lock(mutex_);
+    return InUse();
   }
 
  private:
+  uint64_t InUse() const {
+    uint64_t written = 0;
+    for (const auto& [job, bytes] : running_) written += bytes;
+    for (const auto& [file, bytes] : obsolete_) written += bytes;
+    return written;
+  }
+
   mutable std::mutex mutex_;
   uint64_t table_bytes_ = 0;
   std::map<int, uint64_t> running_;           // bytes by job

@@ -225,10 +225,15 @@ absl::Status SpaceReclaimer::CheckFits(Family family) {
   }
   const auto needed =
       static_cast<uint64_t>(live_share * static_cast<double>(largest_run));
+  // It begins after the running compactions, so their space counts as free.
+  // That is read first, because they may end during the measurement.
+  const uint64_t in_use_before = space_.headroom().bytes_in_use();
   DOVETAIL_ASSIGN_OR_RETURN(const uint64_t free, space_.Measure());
-  if (needed + FreeBytesRequired(SpaceUse::kRemoval, space_.reserve_bytes()) <=
-      free)
-    return absl::OkStatus();
+  const uint64_t in_use =
+      std::max(in_use_before, space_.headroom().bytes_in_use());
+  const uint64_t required =
+      needed + FreeBytesRequired(SpaceUse::kRemoval, space_.reserve_bytes());
+  if (required - std::min(required, in_use) <= free) return absl::OkStatus();
   return absl::ResourceExhaustedError(absl::StrCat(
       "universal compaction would write about ", needed,
       " bytes at once, but only ", free,

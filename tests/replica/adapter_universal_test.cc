@@ -16,10 +16,11 @@ constexpr uint64_t kSmallReserve = 4 << 20;
 struct CompactedDatabase {
   explicit CompactedDatabase(bool universal) { Open(universal); }
 
-  void Open(bool universal) {
+  void Open(bool universal, bool automatic = true) {
     storage.reset();
     RocksOptions options = AdapterOptions(files);
     options.universal_compaction = universal;
+    options.automatic_compactions = automatic;
     options.write_buffer_bytes = options.table_bytes_max = 256 << 10;
     options.blob_bytes_min = 3 << 10;
     options.disk_reserve_bytes = kSmallReserve;
@@ -119,6 +120,36 @@ TEST_CASE("Universal compaction: the headroom is back when a compaction ends") {
     return !it.storage->compaction().running &&
            10 * it.storage->compaction_headroom_bytes() > 9 * it.FileBytes();
   });
+}
+
+TEST_CASE("Universal compaction: a running one does not make the next fail") {
+  CompactedDatabase it(true);
+  for (int i = 0; i < 900; ++i) REQUIRE(it.Write(UINT32_MAX).ok());
+  it.Compact();
+  // So many new rows that RocksDB rewrites everything at the next start.
+  it.Open(true, /*automatic=*/false);
+  for (int i = 0; i < 2000; ++i) REQUIRE(it.Write(UINT32_MAX).ok());
+  it.Open(true, /*automatic=*/false);
+  const uint64_t bytes = it.FileBytes();
+  it.files->SetCapacity(2 * bytes + kSmallReserve);
+  // It stops three of its 1 MiB tables short of the end.
+  it.files->Hold(".sst", /*passing=*/static_cast<int>(bytes >> 20) - 3);
+  it.Open(true);
+  WaitUntil([&] {
+    it.storage->ReclaimSpace();
+    return it.storage->compaction_headroom_bytes() < 5 << 20;
+  });
+
+  it.storage->RequestCompaction();
+  WaitUntil([&] {
+    it.storage->ReclaimSpace();
+    const CompactionProgress progress = it.storage->compaction();
+    return !progress.running || progress.step.starts_with("rows");
+  });
+  it.files->Hold("");
+  WaitUntil([&] { return !it.storage->compaction().running; });
+  CHECK(it.storage->compaction().error == "");
+  CHECK(Dump(*it.storage) == it.expected);
 }
 
 TEST_CASE("Universal compaction: one that cannot fit is not begun") {

@@ -105,9 +105,10 @@ void FaultFileSystem::SetFileCapacity(uint64_t bytes) {
   file_capacity_ = bytes;
 }
 
-void FaultFileSystem::Hold(std::string extension) {
+void FaultFileSystem::Hold(std::string extension, int passing) {
   const absl::MutexLock lock(&mutex_);
   held_ = std::move(extension);
+  passing_ = passing;
 }
 
 void FaultFileSystem::OnChange(std::function<void(const Medium&)> hook) {
@@ -198,7 +199,7 @@ IOStatus FaultFileSystem::Change(
     FileCall call, const std::string& path,
     absl::FunctionRef<IOStatus(MediumNode&, const std::string&)> change) {
   const absl::MutexLock lock(&mutex_);
-  if (call == FileCall::kCreate) {
+  if (call == FileCall::kCreate && !IsFree(path) && --passing_ < 0) {
     const auto is_free = [&]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
       return IsFree(path);
     };

@@ -80,8 +80,8 @@ class FaultFileSystem final : public rocksdb::FileSystem {
   // The same for appends that make one file longer than this.
   void SetFileCapacity(uint64_t bytes);
   // Calls that create files of this extension, ".sst", wait until the hold is
-  // taken back by an empty one.
-  void Hold(std::string extension);
+  // taken back by an empty one. The first `passing` of them do not wait.
+  void Hold(std::string extension, int passing = 0);
   // Called before each call that may change the medium, with what is there;
   // under this object's lock. Null: none.
   void OnChange(std::function<void(const Medium&)> hook);
@@ -203,6 +203,7 @@ class FaultFileSystem final : public rocksdb::FileSystem {
   bool failed_ ABSL_GUARDED_BY(mutex_) = false;
   uint64_t calls_ ABSL_GUARDED_BY(mutex_) = 0;
   std::string held_ ABSL_GUARDED_BY(mutex_);
+  int passing_ ABSL_GUARDED_BY(mutex_) = 0;
   uint64_t file_capacity_ ABSL_GUARDED_BY(mutex_) =
       std::numeric_limits<uint64_t>::max();
   uint64_t capacity_ ABSL_GUARDED_BY(mutex_) =
