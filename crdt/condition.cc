@@ -200,8 +200,9 @@ std::optional<std::string> VersionOf(const ObservedToken& token) {
 
 absl::Status MarkConditionFailed(absl::Status status,
                                  std::optional<uint32_t> index) {
-  status.SetPayload(kConditionFailedMark,
-                    absl::Cord(index ? absl::StrCat(*index) : ""));
+  // No temporary: Clang 19 and GCC 14 mangle Cord(std::string&&) differently.
+  const std::string text = index ? absl::StrCat(*index) : "";
+  status.SetPayload(kConditionFailedMark, absl::Cord(text));
   return status;
 }
 

@@ -48,7 +48,9 @@ unsigned CodeOf(const absl::Status& error) {
 
 absl::Status WithHttpStatus(unsigned code, absl::Status error,
                             absl::string_view header) {
-  error.SetPayload(kCodePayload, absl::Cord(absl::StrCat(code)));
+  // No temporary: Clang 19 and GCC 14 mangle Cord(std::string&&) differently.
+  const std::string text = absl::StrCat(code);
+  error.SetPayload(kCodePayload, absl::Cord(text));
   if (!header.empty()) error.SetPayload(kHeaderPayload, absl::Cord(header));
   return error;
 }
