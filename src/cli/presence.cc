@@ -1,13 +1,28 @@
 #include "src/cli/presence.h"
 
+#include <cstddef>
 #include <cstdint>
+#include <variant>
+#include <vector>
 
 #include "crdt/check.h"
 #include "net/io/steady_now.h"
 #include "replica/hash.h"
+#include "replica/retry_after.h"
 #include "src/cli/patiently.h"
 
 namespace dovetail::cli {
+namespace {
+
+absl::StatusOr<bool> WasFound(const Result& read) {
+  if (read.ok()) return std::get<replica::ReadReply>(*read).result.view.present;
+  const bool is_too_large = absl::IsResourceExhausted(read.status()) &&
+                            !replica::RetryAfterOf(read.status());
+  if (is_too_large) return true;
+  return read.status();
+}
+
+}  // namespace
 
 CallOptions WithStrictQuorum(CallOptions call) {
   if (call.read == Level{}) call.read = Level::Quorum();
@@ -26,16 +41,43 @@ absl::StatusOr<bool> PresenceCheck::IsPresent(const ObjectId& object) {
     more_ = true;
   }
   DOVETAIL_RETURN_IF_ERROR(ListUpTo(object));
-  if (!replica::IsRedisBucket(object.bucket)) return listed_.contains(object);
-  const auto first = listed_.lower_bound({object.bucket, object.key, Type{}});
-  return first != listed_.end() && first->key == object.key;
+  const bool any_type = replica::IsRedisBucket(object.bucket);
+  for (auto it = listed_.lower_bound({object.bucket, object.key, Type{}});
+       it != listed_.end() && it->first.key == object.key; ++it) {
+    if (!any_type && it->first != object) continue;
+    if (!it->second) DOVETAIL_RETURN_IF_ERROR(ReadFrom(it));
+    if (it->second == true) return true;
+  }
+  return false;
+}
+
+absl::Status PresenceCheck::ReadFrom(Listed::iterator first) {
+  constexpr size_t kReadsMax = 64;
+  std::vector<Operation> reads;
+  for (auto it = first; it != listed_.end() && reads.size() < kReadsMax; ++it) {
+    replica::ReadRequest read;
+    read.spec.object = it->first;
+    read.spec.limit = 1;
+    reads.emplace_back(std::move(read));
+  }
+  std::vector<Result> results = client_.Execute(reads, call_);
+  results.front() = Patiently(std::move(results.front()), [&] {
+    return client_.Execute({reads.front()}, call_).front();
+  });
+  // If one of the others has failed, it is read again when it is asked about.
+  for (const Result& result : results) {
+    if (const auto found = WasFound(result); found.ok()) first->second = *found;
+    ++first;
+  }
+  return WasFound(results.front()).status();
 }
 
 absl::Status PresenceCheck::ListUpTo(const ObjectId& object) {
   constexpr uint32_t kPageObjects = 1000;
-  while (more_ && (listed_.empty() || listed_.rbegin()->key <= object.key)) {
+  while (more_ &&
+         (listed_.empty() || listed_.rbegin()->first.key <= object.key)) {
     const std::optional<ObjectId> after =
-        listed_.empty() ? resume_after_ : *listed_.rbegin();
+        listed_.empty() ? resume_after_ : listed_.rbegin()->first;
     const auto list = [&] {
       return client_.List(object.bucket, prefix_, after, kPageObjects, call_);
     };
@@ -43,8 +85,8 @@ absl::Status PresenceCheck::ListUpTo(const ObjectId& object) {
     if (page.more && page.objects.empty())
       return absl::UnavailableError("the listing makes no progress");
     std::erase_if(listed_,
-                  [&](const ObjectId& it) { return it.key < object.key; });
-    listed_.insert(page.objects.begin(), page.objects.end());
+                  [&](const auto& it) { return it.first.key < object.key; });
+    for (const ObjectId& listed : page.objects) listed_.try_emplace(listed);
     more_ = page.more;
     listed_at_ = net::SteadyNow();
   }

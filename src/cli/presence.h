@@ -1,10 +1,11 @@
 // Tells for many objects whether the cluster has them, a listing page at a
-// time.
+// time. Reads confirm what the listing shows, because after disk corruption the
+// key index names lost or removed objects until the scrub reaches them.
 #ifndef DOVETAIL_SRC_CLI_PRESENCE_H_
 #define DOVETAIL_SRC_CLI_PRESENCE_H_
 
+#include <map>
 #include <optional>
-#include <set>
 #include <string>
 #include <utility>
 
@@ -33,14 +34,19 @@ class PresenceCheck {
   absl::StatusOr<bool> IsPresent(const ObjectId& object);
 
  private:
+  // With whether a read has found it; nullopt until it is read.
+  using Listed = std::map<ObjectId, std::optional<bool>>;
+
   absl::Status ListUpTo(const ObjectId& object);
+  // Reads that object and some that follow it.
+  absl::Status ReadFrom(Listed::iterator first);
 
   Client& client_;
   const CallOptions call_;
   const std::string prefix_;
   std::optional<ObjectId> last_asked_;
   std::optional<ObjectId> resume_after_;  // has a smaller key than that
-  std::set<ObjectId> listed_;
+  Listed listed_;
   bool more_ = true;
   absl::Duration listed_at_;
 };

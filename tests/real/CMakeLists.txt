@@ -32,6 +32,8 @@ process_test("real: a bad sector heals by itself"
              table_test.py STORAGE FULL --damage sector)
 process_test("real: a table file that is gone comes back by itself"
              table_test.py STORAGE FULL --damage gone)
+process_test("real: a backup brings back the rows that --accept-loss gave up"
+             accept_loss_test.py FULL)
 process_test("real: a node that is told to stop answers what is in flight"
              sigterm_test.py TIMED)
 process_test("real: a node with more clients than descriptors serves and recovers"
