@@ -177,6 +177,7 @@ void PartitionRepair::AcceptLoss() {
   // What others give back of its own entries may be older.
   entries_.LetGo(next_counter_);
   progress_.lost = {};
+  ++losses_;
   progress_changed_ = true;
   ++changes_;
 }
@@ -347,6 +348,7 @@ absl::StatusOr<bool> PartitionRepair::MendRange(
   rows_.AddToSums(changes);
   progress_.ahead.UnionWith(context.compact().applied);
   progress_.lost.Erase(range);
+  if (accept_loss) ++losses_;
   progress_changed_ = true;
   return true;
 }

@@ -176,6 +176,8 @@ class PartitionRepair {
   void TableIsGone(const DamagedTable& table);
   // Values that were lost here and put back.
   uint64_t restored() const { return restored_; }
+  // Grows whenever damaged rows are given up.
+  uint64_t losses() const { return losses_; }
 
  private:
   const FoldedContext& context() const { return known_.get(); }
@@ -249,6 +251,7 @@ class PartitionRepair {
   crdt::EventSet given_up_;  // of `ahead`
   uint64_t changes_ = 0;
   uint64_t restored_ = 0;
+  uint64_t losses_ = 0;
   std::string recounted_;  // the head that RecountHeads saw last in this look
   // Rows that have changed since they were asked about, as they were then.
   bool watching_ = false;

@@ -60,9 +60,15 @@ void RepairDiary::Look(const Partition& partition) {
          "rows are missing or corrupt; restoring them from other owners");
   }
   if (!now.mending && before.mending && !partition.state().emptying()) {
-    Tell(partition, absl::StrCat("repaired, with ",
-                                 partition.repair().restored() - told.restored,
-                                 " values restored"));
+    const uint64_t restored = partition.repair().restored() - told.restored;
+    const uint64_t losses = partition.repair().losses();
+    Tell(partition,
+         std::exchange(told.losses, losses) == losses
+             ? absl::StrCat("repaired, with ", restored, " values restored")
+             : absl::StrCat("gave up the rows that no owner could supply "
+                            "(--accept-loss), and restored ",
+                            restored,
+                            " values; recover the lost data from a backup"));
   }
   if (now.ranges && !before.ranges) Tell(partition, RangesBegin(partition));
   if (!now.ranges && before.ranges && !partition.state().emptying()) {

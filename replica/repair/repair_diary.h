@@ -45,6 +45,7 @@ class RepairDiary final : public ShardPart {
   struct Told {
     States states;
     uint64_t restored = 0;  // values, when mending began
+    uint64_t losses = 0;    // when mending last ended
   };
   void Look(const Partition& partition);
   void Tell(const Partition& partition, const std::string& what);

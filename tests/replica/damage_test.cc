@@ -2,11 +2,13 @@
 // schedules with damage are in range_test.cc.
 #include <doctest/doctest.h>
 
+#include <algorithm>
 #include <iterator>
 #include <string>
 #include <variant>
 #include <vector>
 
+#include "absl/strings/match.h"
 #include "replica/store/keys.h"
 #include "tests/replica/cluster.h"
 #include "tests/replica/moving.h"
@@ -151,6 +153,12 @@ ShardOptions Accepting(bool accepts) {
   return options;
 }
 
+bool HasLogged(const Cluster& cluster, uint32_t node, absl::string_view text) {
+  return std::ranges::any_of(cluster.said(node), [&](const std::string& line) {
+    return absl::StrContains(line, text);
+  });
+}
+
 void MinutesPass(Cluster& cluster) {
   for (int i = 0; i < 120; ++i) {
     cluster.Advance(absl::Seconds(1));
@@ -174,6 +182,8 @@ TEST_CASE("Damage: the only copy is given up if an operator says so") {
     k.object = {"b", "k", kSet};
     CHECK(cluster.Read(0, k).ok() == accepts);
     CHECK(cluster.at(0).stats().losses_accepted == (accepts ? 1 : 0));
+    CHECK(HasLogged(cluster, 0, "gave up the rows") == accepts);
+    CHECK(!HasLogged(cluster, 0, "repaired"));
     if (!accepts) continue;
     CHECK(cluster.Show(0, kSet, "k") == "{a}");
     CHECK(cluster.Show(0, kSet, "l") == "{}");
@@ -211,6 +221,7 @@ TEST_CASE("Damage: what no owner has is given up, and nothing else is") {
     RequestOptions here = Cluster::R(1);
     here.here = true;
     CHECK(cluster.Read(1, k, here).ok() == accepts);
+    CHECK(HasLogged(cluster, 1, "gave up the rows") == accepts);
     if (!accepts) continue;
     REQUIRE(cluster.Settle(50).has_value());
     for (const uint32_t node : {0, 1}) {
