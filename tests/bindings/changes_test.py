@@ -167,7 +167,8 @@ class Recipes(FeedCase):
 
     def has_joined(self):
         return any("d" in it for it in self.cluster.owners().values()) and (
-            self.cli("cluster", "health", check=False).returncode == 0)
+            "nothing is on its way"
+            in self.cli("cluster", "transfers", check=False).stdout)
 
     def mirrored(self):
         with contextlib.closing(sqlite3.connect(self.folder / "mirror.db",
@@ -232,8 +233,11 @@ class Recipes(FeedCase):
             harness.wait_until(self.has_joined, "the data to move")
 
         def is_equal():
-            stored = self.db.bucket(name, r="all").items()
-            return self.mirrored() == {key.name: it for key, it in stored}
+            # The client's node may not know yet that the transfers are over.
+            with contextlib.suppress(dovetail.Unavailable):
+                stored = self.db.bucket(name, r="all").items()
+                return self.mirrored() == {key.name: it for key, it in stored}
+            return False
 
         harness.wait_until(is_equal, "the mirror to equal the bucket")
         self.assertEqual(set(keys[200:]) & set(self.mirrored()),
