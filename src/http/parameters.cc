@@ -1,7 +1,8 @@
 #include "src/http/parameters.h"
 
-#include "absl/strings/ascii.h"
-#include "absl/strings/escaping.h"
+#include <optional>
+
+#include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
 #include "crdt/check.h"
@@ -13,10 +14,10 @@ absl::StatusOr<std::string> PercentDecoded(absl::string_view text) {
   std::string bytes;
   for (size_t at; (at = text.find('%')) != text.npos;) {
     const absl::string_view digits = text.substr(at + 1, 2);
-    if (digits.size() < 2 || !absl::ascii_isxdigit(digits[0]) ||
-        !absl::ascii_isxdigit(digits[1]))
+    const std::optional<std::string> byte = crdt::FromHex(digits);
+    if (!byte || byte->empty())
       return absl::InvalidArgumentError("in a URL, write a % as %25");
-    absl::StrAppend(&bytes, text.substr(0, at), absl::HexStringToBytes(digits));
+    absl::StrAppend(&bytes, text.substr(0, at), *byte);
     text.remove_prefix(at + 3);
   }
   return absl::StrCat(bytes, text);
