@@ -193,7 +193,10 @@ class Demo:
         text = (f"{hints} hints stored; {len(load.used_fallback)} writes "
                 "acknowledged by a fallback node")
         self.say(text)
-        if hints or load.used_fallback:
+        # A busy machine makes an owner late at times. Distance would affect
+        # nearly every write.
+        allowed = 0 if harness.TIMED else len(load.acknowledged) // 10
+        if max(hints, len(load.used_fallback)) > allowed:
             yield f"the cluster is healthy, but has {text}"
 
     def wait_until_detected(self, load: Load) -> None:

@@ -179,7 +179,7 @@ process_test("real: the autopilot's demo ends with three copies of every write"
 process_test("real: the regions demo fails no request and keeps data near"
              ../demo/regions_demo.py FULL TIMED)
 process_test("real: quorums and Redis leases work between distant regions"
-             distance_test.py FULL quorum_waits redis_leases)
+             distance_test.py FULL TIMED quorum_waits redis_leases)
 process_test("real: the autopilot rebuilds a region's only replica"
              distance_test.py FULL owner_killed owner_wiped)
 process_test("real: nodes with identical settings create exactly one cluster"
