@@ -19,19 +19,36 @@ class Device {
     return device;
   }
 
-  async click(label) {
-    const selector = `[aria-label="${label}"]`;
-    await (await this.frame.waitForSelector(selector, WAIT)).click();
+  async #until(condition, ...values) {
+    try {
+      return await this.frame.waitForFunction(condition, WAIT, ...values);
+    } catch (cause) {
+      const text = await this.frame.$eval("body", (it) => it.innerText);
+      throw new Error(`waiting for ${values}, but the page is:\n${text}`, {
+        cause,
+      });
+    }
+  }
+
+  /** Not by its position, which the other device's changes can move. */
+  async #click(find, ...values) {
+    const found = await this.#until(find, ...values);
+    assert.ok(await found.isVisible(), `${values} is hidden`);
+    await found.evaluate((it) => it.click());
+  }
+
+  click(label) {
+    const find = (label) => document.querySelector(`[aria-label="${label}"]`);
+    return this.#click(find, label);
   }
 
   /** Clicks the first `selector` in the row with that title. */
-  async choose(rows, title, selector = "button") {
+  choose(rows, title, selector = "button") {
     const find = (rows, title, selector) =>
       [...document.querySelectorAll(`${rows} li`)]
         .find((it) => it.querySelector("b").textContent === title)
         ?.querySelector(selector);
-    const found = this.frame.waitForFunction(find, WAIT, rows, title, selector);
-    await (await found).click();
+    return this.#click(find, rows, title, selector);
   }
 
   async enter(name, text) {
@@ -64,7 +81,7 @@ class Device {
         : "";
       return shown.includes(text) === wanted;
     };
-    return this.frame.waitForFunction(holds, WAIT, selector, text, wanted);
+    return this.#until(holds, selector, text, wanted);
   }
 }
 
