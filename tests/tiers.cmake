@@ -35,7 +35,7 @@ function(add_to_quick_tier folder)
 endfunction()
 
 # process_test(NAME SCRIPT [FULL|OLDER|BENCHMARK] [TIMED] [STORAGE] [SECONDS N]
-#              ARGUMENTS...)
+#              [CORES N] ARGUMENTS...)
 #
 # A Python script that runs the real programs, which it gets as --bin.
 #   FULL       not in the quick tier
@@ -45,8 +45,10 @@ endfunction()
 #   BENCHMARK  it has nothing but such bounds, so it is in neither tier
 #   STORAGE    it depends on details of RocksDB, so `./dev test --rocksdb` runs it
 #   SECONDS    its deadline
+#   CORES      it keeps so many busy, so fewer tests run beside it
 function(process_test name script)
-  cmake_parse_arguments(ARG "FULL;OLDER;TIMED;BENCHMARK;STORAGE" SECONDS "" ${ARGN})
+  cmake_parse_arguments(ARG "FULL;OLDER;TIMED;BENCHMARK;STORAGE"
+                        "SECONDS;CORES" "" ${ARGN})
   if(NOT ARG_SECONDS)
     set(ARG_SECONDS 900)
   endif()
@@ -59,6 +61,10 @@ function(process_test name script)
   set_tests_properties(${name} PROPERTIES
     LABELS process TIMEOUT ${timeout} SKIP_RETURN_CODE 77
     ENVIRONMENT DOVETAIL_TEST_SECONDS=${ARG_SECONDS})
+  if(ARG_CORES)
+    math(EXPR slots "2 * ${ARG_CORES}")  # ./dev runs two tests on each core
+    set_tests_properties(${name} PROPERTIES PROCESSORS ${slots})
+  endif()
   if(DOVETAIL_HOOKS OR CMAKE_BUILD_TYPE STREQUAL Debug)
     set_property(TEST ${name} APPEND PROPERTY ENVIRONMENT
                  DOVETAIL_SMALL_WORKLOADS=1)

@@ -60,14 +60,16 @@ process_test("js: the tutorial and the recipes work" js_test.py FULL Tutorial
              Recipes)
 process_test("real: end users sync through nginx" web_test.py FULL Proxied)
 process_test("real: one node holds 10,000 end users" users_bench.py FULL TIMED
-             SECONDS 1800)
-process_test("js: the edge in Chromium" js_test.py FULL Browser.test_the_edge)
+             SECONDS 1800 CORES 2)
+process_test("js: the edge in Chromium" js_test.py FULL CORES 1
+             Browser.test_the_edge)
 process_test("js: three tabs count exactly while leaders crash and freeze"
-             js_test.py FULL TIMED SECONDS 1800 Browser.test_failing_leaders)
+             js_test.py FULL TIMED SECONDS 1800 CORES 1
+             Browser.test_failing_leaders)
 process_test("js: the example runs in Node.js, plain pages and bundles"
              js_test.py FULL Browser.test_the_example)
 process_test("js: the shopping list works in Chromium and Firefox" js_test.py
-             FULL Demo)
+             FULL CORES 1 Demo)
 process_test("js: an edge in Node.js" js_test.py Package.test_the_edge)
 process_test("js: the npm package in Node.js" js_test.py FULL Package.test_the_api
              Package.test_end_users

@@ -177,7 +177,7 @@ process_test("real: votes after an upgrade from 0.1.1"
 process_test("real: the autopilot's demo ends with three copies of every write"
              ../demo/grow_demo.py FULL)
 process_test("real: the regions demo fails no request and keeps data near"
-             ../demo/regions_demo.py FULL TIMED)
+             ../demo/regions_demo.py FULL TIMED CORES 1)
 process_test("real: quorums and Redis leases work between distant regions"
              distance_test.py FULL TIMED quorum_waits redis_leases)
 process_test("real: the autopilot rebuilds a region's only replica"
