@@ -36,10 +36,14 @@ std::string RepairDiary::RangesBegin(const Partition& partition) const {
 void RepairDiary::Look(const Partition& partition) {
   Told& told = told_[Index(partition.id()) / core_.identity.shards];
   const RangeProgress& progress = partition.repair().progress();
+  // A loss is logged once, when the repair ends.
+  const uint64_t losses =
+      progress.mending ? told.states.losses : partition.repair().losses();
   const States now{.quarantined = partition.state().quarantined(),
                    .quarantines = partition.state().quarantines(),
                    .mending = progress.mending,
-                   .ranges = progress.active};
+                   .ranges = progress.active,
+                   .losses = losses};
   const States before = std::exchange(told.states, now);
   if (now == before) return;
   // A read that meets damage changes nothing in its turn.
@@ -59,16 +63,14 @@ void RepairDiary::Look(const Partition& partition) {
     Tell(partition,
          "rows are missing or corrupt; restoring them from other owners");
   }
-  if (!now.mending && before.mending && !partition.state().emptying()) {
-    const uint64_t restored = partition.repair().restored() - told.restored;
-    const uint64_t losses = partition.repair().losses();
+  if (now.losses > before.losses) {
     Tell(partition,
-         std::exchange(told.losses, losses) == losses
-             ? absl::StrCat("repaired, with ", restored, " values restored")
-             : absl::StrCat("gave up the rows that no owner could supply "
-                            "(--accept-loss), and restored ",
-                            restored,
-                            " values; recover the lost data from a backup"));
+         "gave up the rows that no owner could supply (--accept-loss); "
+         "recover the lost data from a backup");
+  } else if (!now.mending && before.mending && !partition.state().emptying()) {
+    Tell(partition, absl::StrCat("repaired, with ",
+                                 partition.repair().restored() - told.restored,
+                                 " values restored"));
   }
   if (now.ranges && !before.ranges) Tell(partition, RangesBegin(partition));
   if (!now.ranges && before.ranges && !partition.state().emptying()) {

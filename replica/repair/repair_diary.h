@@ -40,12 +40,12 @@ class RepairDiary final : public ShardPart {
     uint64_t quarantines = 0;  // so far
     bool mending = false;
     bool ranges = false;
+    uint64_t losses = 0;  // so far
     friend bool operator==(const States&, const States&) = default;
   };
   struct Told {
     States states;
     uint64_t restored = 0;  // values, when mending began
-    uint64_t losses = 0;    // when mending last ended
   };
   void Look(const Partition& partition);
   void Tell(const Partition& partition, const std::string& what);
