@@ -43,20 +43,20 @@ absl::StatusOr<bool> PresenceCheck::IsPresent(const ObjectId& object) {
   DOVETAIL_RETURN_IF_ERROR(ListUpTo(object));
   const bool any_type = replica::IsRedisBucket(object.bucket);
   for (auto it = listed_.lower_bound({object.bucket, object.key, Type{}});
-       it != listed_.end() && it->first.key == object.key; ++it) {
-    if (!any_type && it->first != object) continue;
-    if (!it->second) DOVETAIL_RETURN_IF_ERROR(ReadFrom(it));
-    if (it->second == true) return true;
+       it != listed_.end() && it->key == object.key; ++it) {
+    if (!any_type && *it != object) continue;
+    if (!found_.contains(*it)) DOVETAIL_RETURN_IF_ERROR(ReadFrom(it));
+    if (found_.at(*it)) return true;
   }
   return false;
 }
 
-absl::Status PresenceCheck::ReadFrom(Listed::iterator first) {
+absl::Status PresenceCheck::ReadFrom(std::set<ObjectId>::const_iterator first) {
   constexpr size_t kReadsMax = 64;
   std::vector<Operation> reads;
   for (auto it = first; it != listed_.end() && reads.size() < kReadsMax; ++it) {
     replica::ReadRequest read;
-    read.spec.object = it->first;
+    read.spec.object = *it;
     read.spec.limit = 1;
     reads.emplace_back(std::move(read));
   }
@@ -64,9 +64,11 @@ absl::Status PresenceCheck::ReadFrom(Listed::iterator first) {
   results.front() = Patiently(std::move(results.front()), [&] {
     return client_.Execute({reads.front()}, call_).front();
   });
+  found_.clear();
   // If one of the others has failed, it is read again when it is asked about.
   for (const Result& result : results) {
-    if (const auto found = WasFound(result); found.ok()) first->second = *found;
+    if (const auto found = WasFound(result); found.ok())
+      found_[*first] = *found;
     ++first;
   }
   return WasFound(results.front()).status();
@@ -74,10 +76,9 @@ absl::Status PresenceCheck::ReadFrom(Listed::iterator first) {
 
 absl::Status PresenceCheck::ListUpTo(const ObjectId& object) {
   constexpr uint32_t kPageObjects = 1000;
-  while (more_ &&
-         (listed_.empty() || listed_.rbegin()->first.key <= object.key)) {
+  while (more_ && (listed_.empty() || listed_.rbegin()->key <= object.key)) {
     const std::optional<ObjectId> after =
-        listed_.empty() ? resume_after_ : listed_.rbegin()->first;
+        listed_.empty() ? resume_after_ : *listed_.rbegin();
     const auto list = [&] {
       return client_.List(object.bucket, prefix_, after, kPageObjects, call_);
     };
@@ -85,8 +86,8 @@ absl::Status PresenceCheck::ListUpTo(const ObjectId& object) {
     if (page.more && page.objects.empty())
       return absl::UnavailableError("the listing makes no progress");
     std::erase_if(listed_,
-                  [&](const auto& it) { return it.first.key < object.key; });
-    for (const ObjectId& listed : page.objects) listed_.try_emplace(listed);
+                  [&](const ObjectId& it) { return it.key < object.key; });
+    listed_.insert(page.objects.begin(), page.objects.end());
     more_ = page.more;
     listed_at_ = net::SteadyNow();
   }

@@ -6,6 +6,7 @@
 
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 
@@ -34,19 +35,19 @@ class PresenceCheck {
   absl::StatusOr<bool> IsPresent(const ObjectId& object);
 
  private:
-  // With whether a read has found it; nullopt until it is read.
-  using Listed = std::map<ObjectId, std::optional<bool>>;
-
   absl::Status ListUpTo(const ObjectId& object);
   // Reads that object and some that follow it.
-  absl::Status ReadFrom(Listed::iterator first);
+  absl::Status ReadFrom(std::set<ObjectId>::const_iterator first);
 
   Client& client_;
   const CallOptions call_;
   const std::string prefix_;
   std::optional<ObjectId> last_asked_;
   std::optional<ObjectId> resume_after_;  // has a smaller key than that
-  Listed listed_;
+  std::set<ObjectId> listed_;
+  // The last reads. They outlive the listing, which may be stale again by the
+  // time a slow disk has answered them.
+  std::map<ObjectId, bool> found_;
   bool more_ = true;
   absl::Duration listed_at_;
 };
