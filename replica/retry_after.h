@@ -17,6 +17,11 @@ inline constexpr absl::Duration kRetryAfterMax = absl::Seconds(10);
 absl::Status WithRetryAfter(absl::Status status, absl::Duration after);
 std::optional<absl::Duration> RetryAfterOf(const absl::Status& status);
 
+// RESOURCE_EXHAUSTED for a reason other than overload.
+inline bool IsOverLimit(const absl::Status& status) {
+  return absl::IsResourceExhausted(status) && !RetryAfterOf(status);
+}
+
 }  // namespace dovetail::replica
 
 #endif  // DOVETAIL_REPLICA_RETRY_AFTER_H_

@@ -16,9 +16,7 @@ namespace {
 
 absl::StatusOr<bool> WasFound(const Result& read) {
   if (read.ok()) return std::get<replica::ReadReply>(*read).result.view.present;
-  const bool is_too_large = absl::IsResourceExhausted(read.status()) &&
-                            !replica::RetryAfterOf(read.status());
-  if (is_too_large) return true;
+  if (replica::IsOverLimit(read.status())) return true;  // too large to read
   return read.status();
 }
 

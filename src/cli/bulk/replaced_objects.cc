@@ -43,9 +43,7 @@ absl::Status ReplacedObjects::CheckQuota(const ObjectId& object) {
       client_.Execute({replica::WriteRequest{{absent, never, write}}}, call_)
           .front()
           .status();
-  return absl::IsResourceExhausted(answer) && !replica::RetryAfterOf(answer)
-             ? answer
-             : absl::OkStatus();
+  return replica::IsOverLimit(answer) ? answer : absl::OkStatus();
 }
 
 absl::StatusOr<std::vector<Result>> ReplacedObjects::Run(

@@ -103,7 +103,7 @@ std::optional<crdt::Operation> AbsenceConditionFor(
 // The cluster may not have conditions yet, or the batch is too large for one.
 bool MayWorkWithoutCondition(const absl::Status& error) {
   return absl::IsFailedPrecondition(error) || absl::IsInvalidArgument(error) ||
-         (absl::IsResourceExhausted(error) && !replica::RetryAfterOf(error));
+         replica::IsOverLimit(error);
 }
 
 }  // namespace

@@ -17,7 +17,7 @@ constexpr size_t kValuesPerPage = 8;
 
 bool IsUnreadableForGood(const absl::Status& why) {
   return absl::IsDataLoss(why) || absl::IsFailedPrecondition(why) ||
-         (absl::IsResourceExhausted(why) && !RetryAfterOf(why));
+         replica::IsOverLimit(why);
 }
 
 ChangeReader::ChangeReader(std::unique_ptr<Caller> caller, WatchRunner::Ask ask,

@@ -317,8 +317,7 @@ void OnceSubmitter::FinishRead(LaneId id, Job& job) {
   if (--job.reads_left > 0) return;
   if (job.read_status.ok()) return Prepare(id, job);
   job.ForgetTokens();
-  const bool over_limit = absl::IsResourceExhausted(job.read_status) &&
-                          !replica::RetryAfterOf(job.read_status);
+  const bool over_limit = replica::IsOverLimit(job.read_status);
   if (IsFinal(job.read_status) || over_limit)
     return Finish(id, job.read_status);
   TryAgain(id, job.read_status, &OnceSubmitter::Begin);
