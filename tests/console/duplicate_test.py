@@ -90,6 +90,26 @@ class Full(Duplicate):
             self.check_member(self.copy)
         self.wait_healthy()
 
+    def test_the_manual_recovers_from_a_copy_that_took_the_place(self):
+        """The steps of docs/limits.md, "Copied volumes"."""
+        self.cli(f"backup create before --to {self.folder}/repo")
+        self.cluster.kill(self.original)
+        self.launch_copy()
+        self.check_member(self.copy)
+        self.cluster.run("bucket clear b --yes".split(), self.copy)
+        self.check_keys(0)
+        self.cluster.launch(self.original)
+        self.assertEqual(self.original.process.wait(harness.limit(30)), 2)
+
+        self.cluster.kill(self.copy)
+        Path(self.original.data, "STOPPED").unlink(missing_ok=True)
+        with mock.patch.dict(os.environ, DOVETAIL_TEST_NODE_FLAGS="--take-over"):
+            self.restart_original()
+        self.check_keys(0)
+        self.cli(f"backup undelete {self.folder}/repo b")
+        self.check_member(self.original)
+        self.wait_healthy()
+
     def test_a_moved_volume_needs_no_flag(self):
         self.cluster.kill(self.original)
         self.launch_copy()
