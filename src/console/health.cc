@@ -136,10 +136,11 @@ constexpr Problem kCorrupt{
 constexpr Problem kMemory{
     kDegraded, "memory", "Low on memory",
     "Clients are throttled. Add memory, or reduce the node's caches."};
-constexpr Problem kClock{
-    kDegraded, "clock", "Clock not confirmed by its peers",
-    "Expired objects stay on disk. Check the time synchronization:",
-    "timedatectl"};
+constexpr Problem kClock{kDegraded, "clock", "Clock not confirmed by its peers",
+                         "Expired objects stay on disk. Start any nodes that "
+                         "are down, and check the "
+                         "time synchronization:",
+                         "timedatectl"};
 constexpr Problem kFailing{
     kDegraded, "failing_requests", "Requests are failing",
     "See the other findings, and the errors that clients get."};
