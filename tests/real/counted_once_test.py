@@ -10,6 +10,7 @@ import sys
 import bulk
 import by_hand
 import harness
+import secured
 from bulk import on
 
 STEPS = {"U": "backup undelete repo b", "R": "backup restore repo",
@@ -132,6 +133,19 @@ def same_cluster_lost_them(site):
     take_step(site, "a", "R", wanted, False)
 
 
+def unchecked_undelete(site):
+    """Only an admin can ask the members which writes they have."""
+    secured.found(site, "a")
+    client = secured.client(site, "web", "all '*'")
+    site.run("a", "counter add b stock 100")
+    site.run("a", "backup create mon --to repo")
+    for identity in (client, ""):
+        site.run("a", "bucket clear b --yes")
+        said = site.run("a", f"{STEPS['U']} {identity}", "1 restored")
+        harness.require(("will count twice" in said) == bool(identity), said)
+    secured.forget_identity()
+
+
 def record_follows_the_data(site):
     wanted = lost_cluster(site)
     site.found("x")
@@ -194,4 +208,4 @@ if __name__ == "__main__":
     sys.exit(by_hand.main(__doc__, undelete_first, every_order, every_kind,
                           undelete_after_a_delete, same_cluster_lost_them,
                           record_follows_the_data, newer_than_the_restore,
-                          edge_without_increments))
+                          edge_without_increments, unchecked_undelete))

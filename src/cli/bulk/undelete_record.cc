@@ -129,7 +129,15 @@ absl::Status RecordUndelete(Client& client,
   const bool is_own_history =
       has_origins ? replica::Overlap(origin->ids, view.origin->History())
                   : source.origin.cluster == view.cluster;
-  if (has_events.value_or(is_own_history)) return absl::OkStatus();
+  if (!has_events.has_value() && is_own_history) {
+    notes << "dovetail: warning: cannot check whether the cluster has lost "
+             "writes of this backup, which needs an admin identity and all "
+             "members; if it has, do not restore the backup later, or the "
+             "undeleted increments will count twice"
+          << std::endl;
+    return absl::OkStatus();
+  }
+  if (has_events.value_or(false)) return absl::OkStatus();
   if (!has_origins) {
     notes << "dovetail: warning: the backup or the cluster has no origin, so "
              "nothing will stop a later restore of this backup, or one of its "
