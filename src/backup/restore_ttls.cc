@@ -13,6 +13,7 @@
 #include "crdt/check.h"
 #include "net/io/progress_log.h"
 #include "src/backup/timed_objects.h"
+#include "src/client/operations/transient.h"
 
 namespace dovetail::backup {
 namespace {
@@ -22,14 +23,12 @@ using Log = absl::FunctionRef<void(absl::string_view)>;
 constexpr size_t kTimedObjectsAtOnce = 64;
 constexpr uint64_t kComparedAtOnce = 1000;  // elements or fields
 
-// Repeats `ask` for as long as the cluster is unavailable.
+// Repeats `ask` for as long as the cluster is unavailable or overloaded.
 template <class Ask>
 auto WhenAvailable(const Ask& ask, Log log) {
   for (net::ProgressLog progress;; absl::SleepFor(absl::Milliseconds(500))) {
     auto answer = ask();
-    if (!absl::IsUnavailable(answer.status()) &&
-        !absl::IsDeadlineExceeded(answer.status()))
-      return answer;
+    if (!internal::IsTransient(answer.status())) return answer;
     if (progress.IsDue())
       log(absl::StrCat("waiting for the cluster: ", answer.status().message()));
   }

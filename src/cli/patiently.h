@@ -1,11 +1,15 @@
-// Retries for long commands, which should outlast the restart of a node.
+// Retries for long commands, which should outlast the restart of a node, and
+// slow down when a node is overloaded or limits their rate.
 #ifndef DOVETAIL_SRC_CLI_PATIENTLY_H_
 #define DOVETAIL_SRC_CLI_PATIENTLY_H_
 
-#include "absl/status/status.h"
+#include <algorithm>
+
 #include "absl/time/clock.h"
 #include "absl/time/time.h"
 #include "net/io/steady_now.h"
+#include "replica/retry_after.h"
+#include "src/client/operations/transient.h"
 
 namespace dovetail::cli {
 
@@ -15,12 +19,15 @@ Answer Patiently(Answer answer, const Ask& ask) {
   constexpr absl::Duration kPauseMax = absl::Seconds(4);
   // Or a dead node would cost a full timeout for every retry.
   const absl::Duration last_retry = net::SteadyNow() + absl::Seconds(15);
+  // The first retry is immediate: the answer may be an old one, of a batch in
+  // which many have failed, and a pause for each of them would add up.
+  if (internal::IsTransient(answer.status())) answer = ask();
   for (absl::Duration pause = absl::Milliseconds(200);
        pause < kPauseMax && net::SteadyNow() < last_retry &&
-       (absl::IsUnavailable(answer.status()) ||
-        absl::IsDeadlineExceeded(answer.status()));
+       internal::IsTransient(answer.status());
        pause *= 2) {
-    absl::SleepFor(pause);
+    absl::SleepFor(std::max(
+        pause, replica::RetryAfterOf(answer.status()).value_or(pause)));
     answer = ask();
   }
   return answer;

@@ -13,6 +13,7 @@
 #include "crdt/check.h"
 #include "src/cli/guard.h"
 #include "src/client/changes/change_reader.h"
+#include "src/client/operations/transient.h"
 #include "src/files/files.h"
 #include "src/forms/events.h"
 
@@ -55,18 +56,13 @@ absl::StatusOr<std::vector<Result>> ReadAll(
   return values;
 }
 
-bool IsTransient(const absl::Status& error) {
-  return absl::IsUnavailable(error) || absl::IsDeadlineExceeded(error) ||
-         RetryAfterOf(error);
-}
-
 // The watch itself outlasts an outage, so its reads do too.
 absl::StatusOr<std::vector<Result>> ReadPatiently(
     CausalSession& session, const std::vector<ObjectId>& objects,
     std::ostream& warnings) {
   for (bool has_warned = false;; has_warned = true) {
     auto values = ReadAll(session, objects);
-    if (!IsTransient(values.status())) return values;
+    if (!internal::IsTransient(values.status())) return values;
     if (!has_warned) {
       warnings << "dovetail: warning: values are delayed: "
                << values.status().message() << std::endl;

@@ -118,6 +118,8 @@ process_test("real: a rollback gives every type its value in the backup"
 process_test("real: a rollback resumes, and says what it cannot restore"
              rollback_test.py FULL large_and_interrupted settings_and_schemas
              refused_writes redis_keys missing_permissions)
+process_test("real: commands for a whole bucket keep to a rate limit"
+             rate_limit_test.py FULL)
 process_test("real: the audit log says who has deleted and restored data"
              audit_test.py bulk_changes without_tls quiet_log audited_buckets)
 process_test("real: the permission to back up allows nothing else"

@@ -14,6 +14,7 @@
 #include "replica/hash.h"
 #include "replica/protocol/command_request.h"
 #include "replica/query/cannot_read.h"
+#include "replica/retry_after.h"
 #include "src/cli/bulk/export_lines.h"
 #include "src/cli/bulk/read_ahead.h"
 #include "src/cli/forms.h"
@@ -202,7 +203,7 @@ class Exporter {
       if (!object.has_value()) return lines_.Finish();
       if (IsLabelOfParcel(object->id)) continue;
       if (options_.skip && object->id.type == Type::kJson &&
-          absl::IsResourceExhausted(object->answer.status())) {
+          replica::IsOverLimit(object->answer.status())) {
         options_.skip(object->id, object->answer.status());
         continue;
       }

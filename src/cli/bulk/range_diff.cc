@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "crdt/check.h"
 #include "replica/hash.h"
+#include "replica/retry_after.h"
 #include "src/cli/bulk/export_lines.h"
 #include "src/cli/bulk/read_ahead.h"
 
@@ -79,7 +80,7 @@ class ObjectStream {
       id_ = next->id;
       fingerprint_.reset();
       if (id_->type == Type::kJson &&
-          absl::IsResourceExhausted(next->answer.status()))
+          replica::IsOverLimit(next->answer.status()))
         return absl::OkStatus();
       Fingerprint& print = fingerprint_.emplace();
       DOVETAIL_RETURN_IF_ERROR(

@@ -8,6 +8,7 @@
 #include "absl/time/time.h"
 #include "crdt/check.h"
 #include "crdt/limits.h"
+#include "replica/retry_after.h"
 #include "src/cli/patiently.h"
 
 namespace dovetail::cli {
@@ -73,7 +74,8 @@ absl::Status ReadAhead::ListOn() {
   };
   absl::StatusOr<Listing> page = list();
   // Whoever waits for the first one wants to know at once why there is none.
-  if (after_.has_value()) page = Patiently(std::move(page), list);
+  if (after_.has_value() || replica::RetryAfterOf(page.status()))
+    page = Patiently(std::move(page), list);
   if (!page.ok()) return page.status();
   more_ = page->more;
   if (page->objects.empty()) {

@@ -39,10 +39,9 @@ absl::Status ReplacedObjects::CheckQuota(const ObjectId& object) {
   absent.amount = 0;
   crdt::Operation write = never;
   write.verb = crdt::Verb::kAdd;
-  absl::Status answer =
-      client_.Execute({replica::WriteRequest{{absent, never, write}}}, call_)
-          .front()
-          .status();
+  const Operation probe = replica::WriteRequest{{absent, never, write}};
+  const auto ask = [&] { return client_.Execute({probe}, call_).front(); };
+  absl::Status answer = Patiently(ask(), ask).status();
   return replica::IsOverLimit(answer) ? answer : absl::OkStatus();
 }
 

@@ -6,6 +6,7 @@
 
 #include "crdt/check.h"
 #include "replica/measure/request_stats.h"
+#include "replica/retry_after.h"
 #include "src/cli/bulk/bulk_change.h"
 #include "src/cli/bulk/export_lines.h"
 #include "src/cli/bulk/read_ahead.h"
@@ -116,7 +117,7 @@ absl::Status Rollback::Change(Caller& backup, const ObjectId& object,
       last_missing_.pop_front();
   }
   Result first = ReadPatiently(backup, FirstRead(object), range_.call);
-  if (object.type == Type::kJson && absl::IsResourceExhausted(first.status())) {
+  if (object.type == Type::kJson && replica::IsOverLimit(first.status())) {
     undeleter_.Skip(object, first.status());
     return absl::OkStatus();
   }

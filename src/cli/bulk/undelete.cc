@@ -135,10 +135,11 @@ absl::Status Undeleter::Start(uint64_t backup_ms, const std::string& bucket,
   DOVETAIL_ASSIGN_OR_RETURN(own_, client_.ForOperationIds(secret_));
 
   std::optional<ObjectId> after;
+  const auto list = [&] {
+    return client_.List(kMarkerBucket, "", after, 1000, call_);
+  };
   for (bool more = true; more;) {
-    DOVETAIL_ASSIGN_OR_RETURN(
-        const Listing page,
-        client_.List(kMarkerBucket, "", after, 1000, call_));
+    DOVETAIL_ASSIGN_OR_RETURN(const Listing page, Patiently(list(), list));
     markers_.insert(page.objects.begin(), page.objects.end());
     more = page.more && !page.objects.empty();
     if (more) after = page.objects.back();
