@@ -10,7 +10,7 @@ import {
   isNamed,
   LOG,
   META,
-  openDatabase,
+  resultOf,
   transact,
 } from "./idb.js";
 
@@ -25,6 +25,8 @@ const PROBE = "room";
 const RECORDS_PER_READ = 64;
 // One compaction reclaims only a part of the garbage.
 const COMPACTING_CHECKS = [0, 1, 2, 4, 8, 16];
+// A file of 2 MiB is compacted after 128 of them.
+const MISSES = 512;
 
 async function fitsQuota(write: Promise<unknown>): Promise<boolean> {
   try {
@@ -51,16 +53,36 @@ async function release(db: IDBDatabase, key: string): Promise<void> {
     await transact(db, META, "relaxed", (it) => it.delete(key));
 }
 
-/**
- * Chromium counts overwritten records until it compacts its files, which it does
- * after a database was deleted.
- */
-async function urgeCompaction(db: IDBDatabase): Promise<void> {
+/** Makes Chromium flush its recent writes, and delete its obsolete files. */
+async function deleteScratchDatabase(db: IDBDatabase): Promise<void> {
   const name = `${db.name}/scratch`;
-  // Without room for it, the space returns when the browser compacts by itself.
-  const scratch = await openDatabase(name).catch(() => undefined);
+  // It stays empty, so that it can be created even if garbage exceeds the quota.
+  // If that fails, the space returns when the browser compacts by itself.
+  const scratch = await resultOf(indexedDB.open(name)).catch(() => undefined);
   scratch?.close();
   await deleteDatabase(name);
+}
+
+/** LevelDB compacts a file into the next level once enough lookups have missed in it. */
+async function missInLog(db: IDBDatabase): Promise<void> {
+  const [first] = await transact(db, LOG, "read", (it) =>
+    it.getAllKeys(null, 1),
+  );
+  if (typeof first !== "number") return;
+  const records = await transact(db, LOG, "read", (it) => it.count());
+  await transact(db, LOG, "read", (log) => {
+    // Sequence numbers are integers, so no such key exists.
+    const miss = (i: number) =>
+      log.get(first + Math.floor((i * records) / MISSES) + 0.5);
+    for (let i = 1; i < MISSES; ++i) miss(i);
+    return miss(0);
+  });
+}
+
+/** Chromium counts overwritten records until its LevelDB has compacted them. */
+async function urgeCompaction(db: IDBDatabase): Promise<void> {
+  await deleteScratchDatabase(db);
+  await missInLog(db);
 }
 
 /**
