@@ -16,6 +16,7 @@
 #include "absl/strings/str_cat.h"
 #include "crdt/check.h"
 #include "crdt/delta.h"
+#include "crdt/expiry.h"
 #include "crdt/path.h"
 #include "replica/hash.h"
 #include "replica/store/keys.h"
@@ -100,6 +101,14 @@ bool RemovesOnly(const crdt::Delta& delta) {
     }
   }
   return true;
+}
+
+// It replaces expiry times by "never", and touches no value.
+bool PersistsOnly(const crdt::Delta& delta) {
+  return std::ranges::all_of(delta.leaves, [](const crdt::DeltaLeaf& leaf) {
+    return leaf.path == crdt::Path::OfExpiry() &&
+           crdt::ExpiresMs(leaf.store) == crdt::kExpiresMsMax;
+  });
 }
 
 // What is left of counters that were reset, and shows nothing; of what expires
@@ -363,8 +372,10 @@ bool Checker::Attribute(const Reaped& reaped, bool in_time) {
     OnRetired(reaped, *delta);
     return true;
   }
+  // The oracle may lack the cancelled time of an object that is not judged.
   if (expiring_objects_.contains(object) &&
-      MayBeCancelled(ToOracle(object), ToOracle(reaped.before))) {
+      (MayBeCancelled(ToOracle(object), ToOracle(reaped.before)) ||
+       (!IsJudged(object) && PersistsOnly(*delta)))) {
     ForgetObject(reaped.partition, object, reaped.minted);
   } else if (expiring_objects_.contains(object) && RemovesOnly(*delta)) {
     OnRemoval(reaped, object, in_time);
