@@ -138,8 +138,7 @@ constexpr Problem kMemory{
     "Clients are throttled. Add memory, or reduce the node's caches."};
 constexpr Problem kClock{kDegraded, "clock", "Clock not confirmed by its peers",
                          "Expired objects stay on disk. Start any nodes that "
-                         "are down, and check the "
-                         "time synchronization:",
+                         "are down, and check the time synchronization:",
                          "timedatectl"};
 constexpr Problem kFailing{
     kDegraded, "failing_requests", "Requests are failing",
