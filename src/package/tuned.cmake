@@ -19,6 +19,8 @@ if(DOVETAIL_PROFILE)
   if(CMAKE_SYSTEM_PROCESSOR STREQUAL x86_64)
     # With counts GCC 12 copies strings by `rep movs`, which is slower.
     list(APPEND flags -mstringop-strategy=libcall)
+    # BOLT splits functions itself, and rejects those that GCC has split.
+    list(APPEND flags -fno-reorder-blocks-and-partition)
   endif()
   add_compile_options(${flags})
   add_link_options(${flags})

@@ -1,8 +1,9 @@
 #!/bin/bash
 # Builds build/tuned/bin/dovetaild: with RocksDB built for speed, and compiled
-# by a profile of three nodes under load. Run by `./dev build release --tuned`,
-# in the repository, when build/release is up to date. Its argument is the Python
-# script that runs the load, given a directory of programs.
+# by a profile of three nodes under load. On x86-64, BOLT then rearranges it. Run
+# by `./dev build release --tuned`, in the repository, when build/release is up
+# to date. Its argument is the Python script that runs the load, given a
+# directory of programs.
 set -euo pipefail
 load=${1:?usage: tuned_node.sh LOAD_SCRIPT}
 release=build/release/bin
@@ -42,4 +43,5 @@ if [[ -z $(find $work -name '*.gcda') ]]; then
 fi
 echo "tuned, 3 of 3: building with profile-guided optimization"
 compile use
+[[ $(uname -m) != x86_64 ]] || src/package/optimize_node.sh $work/bin "$load"
 mv $work/bin/dovetaild $tuned
