@@ -103,7 +103,8 @@ class Full(Duplicate):
 
         self.cluster.kill(self.copy)
         Path(self.original.data, "STOPPED").unlink(missing_ok=True)
-        with mock.patch.dict(os.environ, DOVETAIL_TEST_NODE_FLAGS="--take-over"):
+        with mock.patch.dict(os.environ,
+                             DOVETAIL_TEST_NODE_FLAGS="--take-over"):
             self.restart_original()
         self.check_keys(0)
         self.cli(f"backup undelete {self.folder}/repo b")
