@@ -70,8 +70,7 @@ absl::StatusCode OutcomeOf(const absl::Status& status) {
   // Codes of other servers, which a reply may quote, stay within ours.
   if (static_cast<size_t>(status.code()) >= kOutcomes)
     return absl::StatusCode::kUnknown;
-  if (!absl::IsResourceExhausted(status) || RetryAfterOf(status))
-    return status.code();
+  if (!IsOverLimit(status)) return status.code();
   // Of a peer's refusal only the text arrives.
   for (const char* const shortage :
        {"could not be committed", "disk", "hint_bytes_max", "overloaded",

@@ -118,8 +118,7 @@ void ResultSet::CopyDocuments(FoundDocuments& found) const {
 }
 
 bool IsErrorOfObject(const absl::Status& error) {
-  return crdt::IsOmittedError(error) ||
-         (absl::IsResourceExhausted(error) && !RetryAfterOf(error));
+  return crdt::IsOmittedError(error) || IsOverLimit(error);
 }
 
 bool IsLeftOutOfPartialResult(const absl::Status& error) {
