@@ -222,6 +222,30 @@ test("at the quota, deleting small values makes room for writes", async (t) => {
   });
 });
 
+test("lookups that prompt a compaction cover the log behind an old fence", async (t) => {
+  const page = await newPage(t, browser, await serve(t));
+  const sequences = Array.from({ length: 64 }, (_, i) => 10_000 + i);
+  const asked = await page.evaluate(async (sequences) => {
+    const folder = "./node_modules/dovetail/dist/browser";
+    const { LOG, openDatabase, transact } = await import(`${folder}/idb.js`);
+    const { IdbSpace } = await import(`${folder}/idb_space.js`);
+    const open = await openDatabase("fenced");
+    for (const sequence of [1, ...sequences])
+      await transact(open, LOG, "relaxed", (it) => it.add({ sequence }));
+    const { prototype } = globalThis.IDBObjectStore;
+    const { get } = prototype;
+    const keys = [];
+    prototype.get = function (key) {
+      keys.push(key);
+      return get.call(this, key);
+    };
+    await new IdbSpace(open).reclaim();
+    return keys;
+  }, sequences);
+  const passedOver = (sequence) => !asked.includes(sequence + 0.5);
+  deepEqual(sequences.slice(0, -1).filter(passedOver), []);
+});
+
 test("cleared storage is reported, and the data is fetched again", async (t) => {
   const { tabs, origin } = await newTabs(t, 2, { autoSync: false });
   await add(tabs[1]);

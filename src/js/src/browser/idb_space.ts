@@ -65,15 +65,17 @@ async function deleteScratchDatabase(db: IDBDatabase): Promise<void> {
 
 /** LevelDB compacts a file into the next level once enough lookups have missed in it. */
 async function missInLog(db: IDBDatabase): Promise<void> {
-  const [first] = await transact(db, LOG, "read", (it) =>
-    it.getAllKeys(null, 1),
+  // The oldest records may be fences, with gaps after them.
+  const newest = await transact(db, LOG, "read", (it) =>
+    it.openKeyCursor(null, "prev"),
   );
-  if (typeof first !== "number") return;
+  const last = newest?.key;
+  if (typeof last !== "number") return;
   const records = await transact(db, LOG, "read", (it) => it.count());
   await transact(db, LOG, "read", (log) => {
     // Sequence numbers are integers, so no such key exists.
     const miss = (i: number) =>
-      log.get(first + Math.floor((i * records) / MISSES) + 0.5);
+      log.get(last - Math.floor((i * records) / MISSES) - 0.5);
     for (let i = 1; i < MISSES; ++i) miss(i);
     return miss(0);
   });
