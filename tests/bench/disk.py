@@ -93,14 +93,14 @@ def wipe(nodes: Dovetail) -> None:
     nodes.cluster.wait_ready(node)
 
 
-def await_idle(server: Server) -> None:
-    """Waits for the compactions that a load has left, for up to 5 minutes."""
-    for _ in range(100):
+def await_idle(server: Server, minutes: int) -> None:
+    """Waits for the compactions that a load has left."""
+    for _ in range(20 * minutes):
         before = usage(server.process.pid)["CPU, s"]
         time.sleep(3)
         if usage(server.process.pid)["CPU, s"] - before < 0.3:
             return
-    raise ClusterError("the node is still busy 5 minutes after the load")
+    raise ClusterError(f"the node is busy {minutes} minutes after the load")
 
 
 def bootstrap(options: argparse.Namespace, store: str) -> Figures:
@@ -130,7 +130,7 @@ def rebuild(options: argparse.Namespace, store: str) -> Figures:
     with dovetail(options, store, "", "ab", 64, 1) as pair:
         pair.bench(f"--records {rows} --value-bytes 1000 --in-flight 1024 "
                    "--w all --timeout 30s --skip-run", native=True)
-        await_idle(pair)
+        await_idle(pair, minutes=round(5 * max(1, options.scale)))
         for _ in range(options.turns):
             wipe(pair)
             began = time.monotonic()
