@@ -118,11 +118,14 @@ def started(options: argparse.Namespace, store: str,
             yield node
         return
     with tempfile.TemporaryDirectory() as directory:
-        server = OtherStore(
-            options, PROGRAMS[store], directory,
-            'appendonly yes\nsave ""' if store == "redis"
-            else f"workers {CORES}\n"
-            + "rocksdb.block_cache_size 12" * small_caches)
+        if store == "redis":
+            settings = 'appendonly yes\nsave ""'
+        elif small_caches:
+            # A worker blocks on each disk read, so it keeps its default eight.
+            settings = "rocksdb.block_cache_size 12"
+        else:
+            settings = f"workers {CORES}"
+        server = OtherStore(options, PROGRAMS[store], directory, settings)
         try:
             yield server
         finally:
