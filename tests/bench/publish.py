@@ -34,7 +34,8 @@ SECTIONS = {
         f"bench/beside.py --beside {store} {TURNS}"
         for store in ("redis", "kvrocks", "etcd --records 2000")],
     "types-and-sizes": ["bench/costs.py --turns 3 --scale 0.5 workloads sets"],
-    "cold-quorum-reads": ["bench/cold_quorums.py --other {previous}"],
+    "cold-quorum-reads": ["bench/cold_quorums.py",
+                          "bench/cold_quorums.py --records 600000 --turns 3"],
     "data-larger-than-memory": [
         "bench/disk.py --kvrocks --seconds 2 cold",
         "bench/disk.py --kvrocks --scale 0.25 load"],
