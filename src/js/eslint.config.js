@@ -5,7 +5,7 @@ import typescript from "typescript-eslint";
 const GLOBALS =
   `AbortController AbortSignal caches console crypto document fetch
   IDBDatabase IDBKeyRange indexedDB navigator performance Response self setTimeout
-  clearTimeout TextEncoder URL URLSearchParams`.split(/\s+/);
+  clearTimeout TextEncoder URL URLSearchParams WebSocket`.split(/\s+/);
 
 export default [
   js.configs.recommended,

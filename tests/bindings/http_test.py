@@ -391,7 +391,7 @@ class Generated(HttpCase):
             cwd=self.folder, check=True)
         (self.folder / "calls.ts").write_text(
             (tools / "generated_client.ts.in").read_text())
-        self.run_program(tools / "node_modules/.bin/tsc", "--strict",
+        self.run_program(ROOT / "src/js/node_modules/.bin/tsc", "--strict",
                          "--module", "commonjs", "--target", "es2022",
                          "calls.ts")
         called = self.run_program(

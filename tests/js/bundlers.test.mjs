@@ -10,7 +10,7 @@ import {
   writeFileSync,
 } from "node:fs";
 import { join, resolve } from "node:path";
-import { execPath, versions } from "node:process";
+import { execPath } from "node:process";
 import { after, test } from "node:test";
 import { promisify } from "node:util";
 import { gzipSync } from "node:zlib";
@@ -70,13 +70,8 @@ async function visitUrl(t, url) {
 }
 
 function runInNode(file) {
-  // Node.js has the global class since version 22.
-  writeFileSync(
-    "start.js",
-    `globalThis.WebSocket ??= (await import("ws")).WebSocket; await import("./${file}");`,
-  );
   assert.match(
-    String(execFileSync(execPath, ["start.js"], { stdio: "pipe" })),
+    String(execFileSync(execPath, [file], { stdio: "pipe" })),
     /milk/,
   );
 }
@@ -103,22 +98,17 @@ test("it runs in a production build of Vite, within the size limit", async (t) =
   );
 });
 
-for (const name of ["vite", "vite7"]) {
-  const skip =
-    name === "vite7" && parseInt(versions.node) < 20 && "needs Node.js 20";
-  test(`it runs in the development server of ${name}`, { skip }, async (t) => {
-    writeFileSync("index.html", script);
-    const { createServer } = await import(name);
-    const server = await createServer({
-      logLevel: "warn",
-      optimizeDeps: { entries: "index.html" },
-      server: { host: "127.0.0.1", port: 0, watch: null },
-    });
-    t.after(() => server.close());
-    await server.listen();
-    await check(t, () => visitUrl(t, server.resolvedUrls.local[0]));
+test("it runs in the development server of Vite", async (t) => {
+  writeFileSync("index.html", script);
+  const server = await vite.createServer({
+    logLevel: "warn",
+    optimizeDeps: { entries: "index.html" },
+    server: { host: "127.0.0.1", port: 0, watch: null },
   });
-}
+  t.after(() => server.close());
+  await server.listen();
+  await check(t, () => visitUrl(t, server.resolvedUrls.local[0]));
+});
 
 test("it runs in a server-side build of Vite", async (t) => {
   await vite.build({

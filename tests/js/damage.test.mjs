@@ -6,7 +6,6 @@ import { join } from "node:path";
 import { after, test } from "node:test";
 
 import * as inNode from "dovetail";
-import { WebSocket } from "ws";
 
 import { launch, newPage, newTab, openIn, serve } from "./browser.mjs";
 import { newDirectory, newEdge } from "./setup.mjs";
@@ -172,7 +171,7 @@ for (const [fault, [expected, cause]] of Object.entries(NODE_FAULTS)) {
 test("a directory with another user's writes can be deleted", async (t) => {
   const directory = newDirectory();
   const openAs = (user) => {
-    const login = { nodes: urls, user, token: () => "", WebSocket };
+    const login = { nodes: urls, user, token: () => "" };
     return newEdge(t, { ...login, identity: "" }, directory);
   };
   const ann = await openAs("ann");

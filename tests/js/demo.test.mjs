@@ -194,7 +194,8 @@ test("two users edit apart, are told of mistakes, and converge", async (t) => {
 for (const name of ["chrome", "firefox"]) {
   test(`a guest is invited, removed, invited again and leaves in ${name}`, async (t) => {
     const site = await visit(t, name);
-    let [ann, bob] = await site.devices();
+    let ann, bob;
+    [ann] = await site.devices();
     const title = `<b>${name}</b>`;
     await ann.shows("#lists", "Weekend");
     await ann.enter("title", `${"x".repeat(41)}\n`);

@@ -5,7 +5,6 @@ import { test } from "node:test";
 import { runInNewContext } from "node:vm";
 
 import { connect } from "dovetail";
-import { WebSocket } from "ws";
 
 import { newEdge, unique } from "./setup.mjs";
 import { newUser, tokenOf, urls } from "./tokens.mjs";

@@ -10,7 +10,6 @@ import { argv } from "node:process";
 import { test } from "node:test";
 
 import { openEdge, PermissionDenied } from "dovetail";
-import { WebSocket } from "ws";
 
 import { convert } from "./convert.js";
 import { urlOfFile } from "./file_server.js";
@@ -26,7 +25,7 @@ const fails = (promise) => promise.then(() => false, Boolean);
 
 async function edgeOf(t, user, tag) {
   const token = () => tokenOf({ sub: user });
-  const options = { nodes, user, token, WebSocket, autoSync: false };
+  const options = { nodes, user, token, autoSync: false };
   const edge = await openEdge(newDirectory(), options);
   t.after(() => edge.close());
   await edge.subscribe("lists", tag);
@@ -64,7 +63,7 @@ async function newStorage(t) {
 
 test("members get a list's attachments, and nobody else does", async (t) => {
   run(grantFiles);
-  const server = { nodes, WebSocket, sign: await newStorage(t) };
+  const server = { nodes, sign: await newStorage(t) };
   let isOnline = false;
   const filesOf = async (user, tag) =>
     new Files(await edgeOf(t, user, tag), new Outbox(), async (...what) => {

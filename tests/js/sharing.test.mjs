@@ -3,7 +3,6 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 
 import { openEdge } from "dovetail";
-import { WebSocket } from "ws";
 
 import { newDirectory, until } from "./setup.mjs";
 import { share } from "./sharing.mjs";
@@ -11,7 +10,7 @@ import { tokenOf, urls } from "./tokens.mjs";
 
 async function edgeOf(t, user) {
   const token = () => tokenOf({ sub: user });
-  const options = { nodes: urls, user, token, WebSocket };
+  const options = { nodes: urls, user, token };
   const edge = await openEdge(newDirectory(), options);
   t.after(() => edge.close());
   return edge;

@@ -16,7 +16,7 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, HERE)
 from wire import RedisCluster, harness  # noqa: E402
 
-PACKAGE = "ioredis@5.4.1"
+PACKAGE = "ioredis@6.2.0"
 FOLDER = os.path.abspath(
     os.path.join(HERE, os.pardir, os.pardir, "build", PACKAGE))
 MODULES = os.path.join(FOLDER, "node_modules")

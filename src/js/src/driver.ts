@@ -119,7 +119,7 @@ export class Driver {
     else this.#storing = this.#store();
   }
 
-  #take(output: Reader): void {
+  #take(output: Reader<ArrayBuffer>): void {
     const event = output.number() as Event;
     if (event === Event.Commit) {
       const sync = output.flag();
@@ -140,7 +140,7 @@ export class Driver {
     else this.#timer = setTimeout(this.turn.bind(this), ms);
   }
 
-  #effectOf(event: Event, id: number, output: Reader): () => void {
+  #effectOf(event: Event, id: number, output: Reader<ArrayBuffer>): () => void {
     if (event === Event.Dial) {
       const address = {
         host: output.text(),

@@ -46,7 +46,7 @@ export interface SocketEvents {
 }
 
 export interface Socket {
-  send(bytes: Uint8Array): void;
+  send(bytes: Uint8Array<ArrayBuffer>): void;
   close(): void;
 }
 
@@ -63,5 +63,5 @@ export interface Host {
   token(rejected: boolean): Promise<string>;
   /** In a later task, without the least delay of a timer. */
   soon(task: () => void): void;
-  fillRandom(bytes: Uint8Array): void;
+  fillRandom(bytes: Uint8Array<ArrayBuffer>): void;
 }

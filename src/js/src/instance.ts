@@ -30,7 +30,7 @@ export class Instance {
    * Returns a copy of the output. After an error the instance is useless.
    * `wallMs` replaces the device's time during this turn.
    */
-  turn(input: Uint8Array, wallMs?: number): Uint8Array {
+  turn(input: Uint8Array, wallMs?: number): Uint8Array<ArrayBuffer> {
     this.#wallMs = wallMs;
     try {
       const at = this.#exports.dovetail_input(input.length);
@@ -46,12 +46,12 @@ export class Instance {
     return new DataView(this.#exports.memory.buffer);
   }
 
-  #bytes(at: number, size: number): Uint8Array {
+  #bytes(at: number, size: number): Uint8Array<ArrayBuffer> {
     return new Uint8Array(this.#exports.memory.buffer, at, size);
   }
 
   /** From a pointer to a pointer and a size. */
-  #span(at: number): Uint8Array {
+  #span(at: number): Uint8Array<ArrayBuffer> {
     const view = this.#view();
     return this.#bytes(view.getUint32(at, true), view.getUint32(at + 4, true));
   }

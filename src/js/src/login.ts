@@ -15,7 +15,7 @@ type Token = string | null | undefined;
 export interface WebOptions {
   /** Required for ws:// and wss:// nodes. */
   token?: GetToken;
-  /** In place of the global class, which Node.js has only since version 22. */
+  /** Used in place of the global class. */
   WebSocket?: new (url: string) => unknown;
 }
 
@@ -90,7 +90,7 @@ export function webSocketClass(options: WebOptions): typeof WebSocket {
   const found = options.WebSocket ?? (globalThis as WebOptions).WebSocket;
   if (found !== undefined) return found as typeof WebSocket;
   throw new InvalidArgument(
-    'there is no global WebSocket; pass that of the package "ws" as the option WebSocket',
+    "there is no global WebSocket; pass a class in the option WebSocket",
   );
 }
 

@@ -80,11 +80,11 @@ export class Writer {
   }
 }
 
-export class Reader {
-  readonly #bytes: Uint8Array;
+export class Reader<Memory extends ArrayBufferLike = ArrayBufferLike> {
+  readonly #bytes: Uint8Array<Memory>;
   #at = 0;
 
-  constructor(bytes: Uint8Array) {
+  constructor(bytes: Uint8Array<Memory>) {
     this.#bytes = bytes;
   }
 
@@ -115,7 +115,7 @@ export class Reader {
   }
 
   /** A view, not a copy. */
-  bytes(): Uint8Array {
+  bytes(): Uint8Array<Memory> {
     return this.#take(this.number());
   }
 
@@ -130,7 +130,7 @@ export class Reader {
     return items;
   }
 
-  #take(size: number): Uint8Array {
+  #take(size: number): Uint8Array<Memory> {
     return this.#bytes.subarray(this.#at, (this.#at += size));
   }
 }

@@ -186,7 +186,7 @@ export class IdbLog implements Log {
   }
 
   async close(wipe: boolean): Promise<void> {
-    let deletes = false;
+    let deletes: boolean;
     try {
       if (!wipe) return;
       await this.#events.beforeWipe();

@@ -19,7 +19,7 @@ export const LOCK_PREFIX = "LOCK.";
 
 type Release = () => Promise<void>;
 
-// That of macOS and the BSDs. Node.js 20 silently truncates a longer path.
+// That of macOS and the BSDs. Linux allows a few bytes more.
 const SOCKET_PATH_BYTES_MAX = 103;
 
 function randomName(prefix: string): string {

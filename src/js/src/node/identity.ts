@@ -10,8 +10,6 @@ const CERTIFICATE =
 const IDENTITY_URI = /^URI:(spiffe:\/\/[\w.-]+\/\w+\/[\w.-]+)$/;
 // The key and the chain.
 const FILES_BEFORE_ROOTS = 2;
-// OpenSSL's X509_CERT_AUX in DER: SEQUENCE { trust SEQUENCE { serverAuth } }.
-const TRUSTED_FOR_SERVERS = Buffer.from("300c300a06082b06010505070301", "hex");
 
 export interface Identity {
   /** "spiffe://CLUSTER/ROLE/NAME" */
@@ -48,17 +46,6 @@ function anchorsOf(files: X509Certificate[][]): X509Certificate[] {
   return roots.length > 0 ? roots : authorities.slice(-1);
 }
 
-/**
- * OpenSSL ends a chain at an intermediate only if that is marked as trusted.
- * The option allowPartialTrustChain would need Node.js 20.18.
- */
-function asAnchor(certificate: X509Certificate): string {
-  if (isRoot(certificate)) return certificate.toString();
-  const marked = Buffer.concat([certificate.raw, TRUSTED_FOR_SERVERS]);
-  const lines = marked.toString("base64").replace(/.{1,64}/g, "$&\n");
-  return `-----BEGIN TRUSTED CERTIFICATE-----\n${lines}-----END TRUSTED CERTIFICATE-----\n`;
-}
-
 /** `files`: one PEM file, or several separated by commas. */
 export function readIdentity(files: string): Identity {
   try {
@@ -69,7 +56,7 @@ export function readIdentity(files: string): Identity {
     const all = byFile.flat();
     const own = all.find((it) => !it.ca);
     const uri = uriIn(own?.subjectAltName);
-    const ca = anchorsOf(byFile).map(asAnchor);
+    const ca = anchorsOf(byFile).map(String);
     if (own === undefined || uri === undefined || ca.length === 0) {
       throw new Error(
         "it needs a key, a certificate with a SPIFFE ID, and a CA",

@@ -16,6 +16,7 @@ function dialSecurely(
   return connectTls({
     ...{ host, port, key, cert, ca },
     minVersion: "TLSv1.3",
+    allowPartialTrustChain: true, // `ca` may list an intermediate
     // Nodes are known by their role, wherever they run.
     checkServerIdentity: (_host, certificate) => {
       const its = uriIn(certificate.subjectaltname) ?? "nobody";
