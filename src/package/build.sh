@@ -32,6 +32,11 @@ grep '^[^#]' "$package/embedded_libraries.txt" | while read -r library _; do
   cp "/usr/share/doc/$library/copyright" "copyright.$library"
 done
 sed -i "s/@MAINTAINER@/$maintainer/" debian/control
+glibcxx=$(readelf --version-info "$build"/bin/dovetail{,d,-bench} \
+  "$build/lib/libdovetail.so" | grep -o 'GLIBCXX_[0-9.]*' | sort -V | tail -n 1)
+for name in dovetail dovetail-server libdovetail1; do
+  sed "s/@GLIBCXX@/$glibcxx/" debian/preinst.in >"debian/$name.preinst"
+done
 cat >debian/changelog <<CHANGELOG
 dovetail ($version) unstable; urgency=medium
 

@@ -178,10 +178,28 @@ def check_notices(machine: Machine) -> None:
             require(machine.has(notice), f"{notice} is missing")
 
 
+def check_old_runtime(machine: Machine) -> None:
+    """Nothing is unpacked where the programs could not start."""
+    runtime = "/etc/ld.so.conf.d/0-old.conf"
+    said = machine.run("sh", "-ec", f"""
+        mkdir /srv/old
+        cc -shared -Wl,-soname,libstdc++.so.6 -xc /dev/null \\
+            -o /srv/old/libstdc++.so.6
+        echo /srv/old >{runtime}
+        ldconfig
+        ! dpkg --install /tmp/dovetail_*.deb /tmp/dovetail-server_*.deb \\
+            /tmp/libdovetail1_*.deb
+        rm {runtime}
+        ldconfig""")
+    require(said.count("needs the C++ runtime of GCC 16") == 3, said)
+    require(not machine.has("/usr/bin/dovetaild"), "the node was installed")
+
+
 def check(packages: str, directory: str) -> None:
     machine = Machine(directory)
     for package in glob.glob(os.path.join(packages, "*.deb")):
         run("cp", package, machine.path("/tmp"))
+    check_old_runtime(machine)
     machine.run("sh", "-c", "dpkg --install /tmp/*.deb")
     check_unit(machine)
     check_service(machine)
