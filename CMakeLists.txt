@@ -1,9 +1,20 @@
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(dovetail VERSION 0.4.0 LANGUAGES C CXX)  # C for the probes of packaged configs
 
-set(CMAKE_CXX_STANDARD 20)
+set(oldest_GNU 16)
+set(oldest_Clang 22)
+if(CMAKE_CXX_COMPILER_VERSION VERSION_LESS "${oldest_${CMAKE_CXX_COMPILER_ID}}")
+  message(FATAL_ERROR
+    "Dovetail needs GCC ${oldest_GNU} or Clang ${oldest_Clang}, but "
+    "${CMAKE_CXX_COMPILER} is version ${CMAKE_CXX_COMPILER_VERSION}. "
+    "Set CXX to a newer compiler, and configure with --fresh.")
+endif()
+
+set(CMAKE_C_STANDARD 23)
+set(CMAKE_CXX_STANDARD 23)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
+set(CMAKE_CXX_SCAN_FOR_MODULES OFF)  # there are none, and scans prevent unity builds
 set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 
@@ -56,26 +67,14 @@ if(DOVETAIL_SANITIZE)
   endif()
   target_link_options(dovetail_flags INTERFACE -fsanitize=${DOVETAIL_SANITIZE})
 endif()
-# GCC 12 mistakes the storage of absl::InlinedVector, StatusOr and std::variant
+# GCC mistakes the storage of absl::InlinedVector, StatusOr and std::variant
 # for uninitialised, at -O2 and under sanitizers; ASan and UBSan look for real.
 target_compile_options(dovetail_flags INTERFACE
   $<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>)
 
-if(CMAKE_CXX_COMPILER_ID STREQUAL Clang)
-  # GCC's -Wconversion does not include it.
-  target_compile_options(dovetail_flags INTERFACE -Wno-sign-conversion)
-  include(CheckCXXSourceCompiles)
-  check_cxx_source_compiles("#include <version>
-    static_assert(_GLIBCXX_RELEASE < 14 && __clang_major__ >= 18); int main() {}"
-    DOVETAIL_GCC_IS_OLDER)
-  if(DOVETAIL_GCC_IS_OLDER AND PROJECT_IS_TOP_LEVEL)
-    # Clang 18 and GCC 14 began to mangle constraints into symbols. Follow the
-    # system's GCC, which built its libraries and builds most users' programs.
-    # Its std::stable_sort calls a deprecated function.
-    add_compile_options(
-      "$<$<COMPILE_LANGUAGE:CXX>:-fclang-abi-compat=17;-Wno-deprecated-declarations>")
-  endif()
-endif()
+# GCC's -Wconversion does not include it.
+target_compile_options(dovetail_flags INTERFACE
+  $<$<CXX_COMPILER_ID:Clang>:-Wno-sign-conversion>)
 
 if(CMAKE_UNITY_BUILD)
   # A class in a file may have a member whose type only that file knows. GCC
@@ -113,7 +112,7 @@ if(PROJECT_IS_TOP_LEVEL AND CMAKE_BUILD_TYPE STREQUAL Debug AND
   include(CheckLinkerFlag)
   check_linker_flag(CXX -fuse-ld=lld DOVETAIL_HAS_LLD)
   if(DOVETAIL_HAS_LLD)
-    # The C compiler may be GCC, which does not find Debian's lld-19.
+    # The C compiler may be GCC, which does not find Debian's lld-22.
     add_link_options($<$<LINK_LANGUAGE:CXX>:-fuse-ld=lld>)
   endif()
 endif()
@@ -122,7 +121,9 @@ find_package(Threads REQUIRED)
 find_package(absl REQUIRED)
 find_package(CapnProto REQUIRED)
 find_package(OpenSSL REQUIRED)
-if(CapnProto_VERSION VERSION_LESS 0.10 AND CMAKE_CXX_COMPILER_ID STREQUAL Clang)
+# Debian's Abseil includes <ciso646>, which libstdc++ answers with a #warning.
+add_compile_options($<$<COMPILE_LANGUAGE:CXX>:-Wno-cpp>)
+if(CapnProto_VERSION VERSION_LESS 0.10)
   target_compile_options(CapnProto::kj INTERFACE
     $<$<COMPILE_LANGUAGE:CXX>:-include${PROJECT_SOURCE_DIR}/net/wire/kj_compat.h>)
 endif()
@@ -172,6 +173,8 @@ endforeach()
 if(PROJECT_IS_TOP_LEVEL AND DOVETAIL_WITH_NODES)
   find_package(doctest REQUIRED)
   find_package(rapidcheck REQUIRED)
+  # Its templates use std::aligned_storage, which C++23 deprecates.
+  target_compile_options(rapidcheck INTERFACE -Wno-deprecated-declarations)
   include(tests/tiers.cmake)
   add_subdirectory(tests)
   add_subdirectory(fuzz)

@@ -11,14 +11,6 @@ add_test(NAME "demo: its checks find planted faults"
          COMMAND ${Python3_EXECUTABLE} -B
                  ${PROJECT_SOURCE_DIR}/tests/demo/demo_test.py)
 full_tier("demo: its checks find planted faults")
-# Users may have Debian 12's default, clang 14. It instantiates members of handles
-# whose constraints do not hold, and newer compilers do not.
-find_program(CLANG_PROGRAM clang++-14)
-if(CLANG_PROGRAM)
-  add_test(NAME "lint: clang 14 compiles the handles"
-           COMMAND ${CLANG_PROGRAM} -std=c++20 -fsyntax-only -I${PROJECT_SOURCE_DIR}
-                   ${PROJECT_SOURCE_DIR}/src/client/handles.cc)
-endif()
 if(TARGET dovetaild AND TARGET dovetail)
   process_test("demo: the kill of any node changes nothing"
                tests/real/kill_test.py FULL SECONDS 1800 --runs 2)

@@ -34,7 +34,7 @@ UNTYPED_RELEASE = "666189f"
 TOGETHER_MAX = 60        # files in one run of clang-tidy
 FLAKE8 = ("flake8", "--isolated", "--max-line-length=80")
 MYPY = ("mypy", "--strict", "--follow-imports=silent", "--no-error-summary")
-CLANG_TIDY = "clang-tidy"
+CLANG_TIDY = "clang-tidy-22"
 # Programs as they were written against a release: never changed.
 KEPT = re.compile(r"tests/released/[0-9a-f]{7,}/")
 WITH_TEST_CLUSTER = re.compile(
@@ -152,14 +152,17 @@ def part(root: str, folder: str, name: str, number: int) -> str:
     return f'#include "{copy}"\n'
 
 
-def include_folders(root: str, build: str) -> list[str]:
+def include_flags(root: str, build: str) -> list[str]:
     """All that the build names, since files of many targets are one here."""
     folders = [root, build]
+    flags: list[str] = []
     commands = os.path.join(build, "compile_commands.json")
     if os.path.exists(commands):
         with open(commands, encoding="utf-8") as file:
-            folders += re.findall(r"(?:-I|-isystem )(/[^\s\"]+)", file.read())
-    return [f"-I{folder}" for folder in dict.fromkeys(folders)]
+            text = file.read()
+        folders += re.findall(r"(?:-I|-isystem )(/[^\s\"]+)", text)
+        flags = re.findall(r"--gcc-install-dir=\S+|-include/\S+", text)
+    return list(dict.fromkeys([*flags, *(f"-I{it}" for it in folders)]))
 
 
 def clang_tidy(root: str, build: str, names: list[str]) -> Iterator[str]:
@@ -172,8 +175,8 @@ def clang_tidy(root: str, build: str, names: list[str]) -> Iterator[str]:
         file.flush()
         done = subprocess.run(
             [CLANG_TIDY, "--quiet", "--header-filter=.*", file.name, "--",
-             "-std=c++20", "-w", '-DDOVETAIL_VERSION="lint"',
-             '-DDOVETAIL_REFERENCE_MD=""', *include_folders(root, build)],
+             "-std=c++23", "-w", '-DDOVETAIL_VERSION="lint"',
+             '-DDOVETAIL_REFERENCE_MD=""', *include_flags(root, build)],
             cwd=root, capture_output=True, text=True, check=False)
     if done.returncode != 0 and len(names) > 1:
         half = len(names) // 2

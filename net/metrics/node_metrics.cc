@@ -551,8 +551,9 @@ std::string ToPrometheusText(const NodeMetrics& metrics) {
                    absl::StrCat("RocksDB: ", name, "."), value);
   }
   for (const auto& [name, help, value, kind] : metrics.counters) {
-    families.Counter(name, help, value,
-                     kind == nullptr ? Labels() : Labels{{"kind", kind}});
+    Labels labels;
+    if (kind != nullptr) labels = {{"kind", kind}};
+    families.Counter(name, help, value, labels);
   }
   return families.Text();
 }

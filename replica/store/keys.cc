@@ -43,7 +43,7 @@ std::optional<crdt::ObjectId> ConsumeIdentity(absl::string_view& in) {
 
 void StoreBigEndian64(char* to, uint64_t value) {
   if constexpr (std::endian::native == std::endian::little)
-    value = __builtin_bswap64(value);
+    value = std::byteswap(value);
   std::memcpy(to, &value, sizeof value);
 }
 

@@ -75,7 +75,7 @@ KeyHead HeadOf(std::string_view internal_key, std::string_view base) {
   } else {
     std::memcpy(next.data(), key.data(), key.size());
   }
-  for (uint64_t& word : next) word = __builtin_bswap64(word);
+  for (uint64_t& word : next) word = std::byteswap(word);
   return {(before ? shared : ~shared) << 48 | next[0] >> 16,
           next[0] << 48 | next[1] >> 16, next[1] << 48 | next[2] >> 16};
 }

@@ -26,9 +26,9 @@ CACHE = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache",
 SOURCES = {"ABSEIL": "libabsl-dev", "CAPNPROTO": "libcapnp-dev",
            "LIBMD": "libmd0"}
 LINKED = (*SOURCES.values(), "libxxhash-dev", "wasi-libc",
-          "libc++-19-dev-wasm32")
+          "libc++-22-dev-wasm32")
 # Cap'n Proto sizes an arena for 32 bits only under Emscripten, and two
-# comparisons of version 0.9 call themselves in C++20.
+# comparisons of version 0.9 call themselves since C++20.
 CAPNPROTO_FIXES = (
     ("message.h", "defined(__EMSCRIPTEN__)", "defined(__wasm__)"),
     ("blob.h", "return a == b.asString();", "return b.asString() == a;"),

@@ -11,7 +11,7 @@ set -euo pipefail
 bin=$(readlink -f "$1")
 load=$2
 node=$bin/dovetaild
-PATH=/usr/lib/llvm-19/bin:$PATH
+PATH=/usr/lib/llvm-22/bin:$PATH
 
 [[ $(readelf --sections --wide "$node") != *.note.bolt_info* ]] || exit 0
 

@@ -18,7 +18,8 @@ import tempfile
 from debian_source import fetch_source
 
 FLAGS = ("-O2 -DNDEBUG -fstack-protector-strong -fstack-clash-protection "
-         "-D_FORTIFY_SOURCE=2")
+         "-D_FORTIFY_SOURCE=2 "
+         "-include cstdint")  # which some headers of RocksDB 7.8 forget
 # The same kinds of compression as Debian's, so that either opens all data.
 ON = ("WITH_BZ2", "WITH_LZ4", "WITH_SNAPPY", "WITH_ZLIB", "WITH_ZSTD",
       "PORTABLE", "USE_RTTI", "CMAKE_UNITY_BUILD",

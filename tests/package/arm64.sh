@@ -13,7 +13,7 @@ if [[ ! -d $sysroot ]]; then
   rm -rf "$sysroot.new"
   mkdir -p "$build"
   mmdebstrap --variant=extract --architectures=arm64 \
-    --include="$* libstdc++-$(g++ -dumpversion)-dev" \
+    --include="$* libstdc++-$(/usr/bin/g++ -dumpversion)-dev" \
     "$(source /etc/os-release && echo "$VERSION_CODENAME")" "$sysroot.new"
   # Absolute links and paths would lead to this system's files.
   find "$sysroot.new/usr" -type f -name '*.cmake' \

@@ -3,7 +3,8 @@
 #
 # Installs a minimal Debian SUITE in FOLDER, and runs `./dev demo`, `./dev test`
 # and `./dev package` on the last commit there. Then it moves data between that
-# build and this system's. A second run reuses FOLDER.
+# build and this system's. A second run reuses FOLDER. GCC, CMake and Node.js are
+# borrowed from this system's /usr/local and /opt.
 set -euo pipefail
 (($# == 2 && EUID == 0)) || { sed -n 's/^# //; 2p' "$0" >&2; exit 2; }
 # The mounts below disappear with this process.
@@ -33,9 +34,18 @@ git -C "$system$checkout" checkout --quiet --detach FETCH_HEAD
 
 mount --bind "$system" "$system"  # some tests need / to be a mount point
 for folder in dev proc sys; do mount --rbind "/$folder" "$system/$folder"; done
+for folder in usr/local opt; do
+  work=$system/var/tmp/overlay/$folder
+  mkdir -p "$work"
+  mount -t overlay overlay "$system/$folder" \
+    -o "lowerdir=/$folder,upperdir=$system/$folder,workdir=$work"
+done
+dirname "$(readlink -f "$(g++ -print-file-name=libstdc++.so.6)")" \
+  >"$system/etc/ld.so.conf.d/00-gcc.conf"
+chroot "$system" ldconfig
 for command in demo package test; do
-  chroot "$system" env -i HOME=/var/tmp LANG=C.UTF-8 PATH=/usr/sbin:/usr/bin \
-    "$checkout/dev" "$command" </dev/null
+  chroot "$system" env -i HOME=/var/tmp LANG=C.UTF-8 \
+    PATH=/usr/local/bin:/usr/sbin:/usr/bin "$checkout/dev" "$command" </dev/null
 done
 
 shared=$(mktemp -d)

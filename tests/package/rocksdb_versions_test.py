@@ -15,7 +15,7 @@ def verdict(version, *options, **environment):
     inherited = {name: value for name, value in os.environ.items()
                  if name != "DOVETAIL_UNTESTED_ROCKSDB"}
     with tempfile.NamedTemporaryFile("w", suffix=".cmake") as script:
-        script.write("cmake_minimum_required(VERSION 3.25)\n"
+        script.write("cmake_minimum_required(VERSION 4.4)\n"
                      f'include("{MODULE}")\ncheck_rocksdb_version()\n')
         script.flush()
         result = subprocess.run(

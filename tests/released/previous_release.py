@@ -18,6 +18,8 @@ from pathlib import Path
 COMMITS = {"0.1.1": "666189f", "0.2.0": "de00d163", "0.3.0": "e9ebbaec"}
 PREVIOUS = "0.3.0"
 PROGRAMS = ("dovetaild", "dovetail", "dovetail-bench")
+# They need Debian's compilers: GCC 16 rejects them.
+ENVIRONMENT = {**os.environ, "PATH": f"/usr/bin:{os.environ['PATH']}"}
 ROOT = Path(__file__).resolve().parents[2]
 CACHE = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache",
              "dovetail")
@@ -36,7 +38,7 @@ def build(commit, target):
                 ["--build", "build/release", f"-j{os.cpu_count()}", "--target",
                  *PROGRAMS]):
             subprocess.run(["cmake", *arguments], cwd=tree, stdout=sys.stderr,
-                           check=True)
+                           env=ENVIRONMENT, check=True)
         shutil.move(f"{tree}/build/release/bin", target)
 
 

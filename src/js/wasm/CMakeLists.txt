@@ -1,8 +1,10 @@
 # The edge and the client as a WebAssembly module. src/js/build.py configures it
 # with toolchain.cmake, and passes the folders of three source packages.
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(dovetail_wasm LANGUAGES C CXX)
-set(CMAKE_CXX_STANDARD 20)
+set(CMAKE_C_STANDARD 23)
+set(CMAKE_CXX_STANDARD 23)
+set(CMAKE_CXX_SCAN_FOR_MODULES OFF)
 get_filename_component(root ../../.. ABSOLUTE)
 
 find_program(CCACHE_PROGRAM ccache)

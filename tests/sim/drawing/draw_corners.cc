@@ -58,7 +58,6 @@ class CornerDrawer {
  public:
   explicit CornerDrawer(Plan& plan)
       : plan_(plan),
-        options_(plan.options),
         chance_(plan.seed, "corners"),
         cast_(static_cast<size_t>(plan.options.nodes)) {
     std::iota(cast_.begin(), cast_.end(), 0);
@@ -288,7 +287,6 @@ class CornerDrawer {
   }
 
   Plan& plan_;
-  const PlanOptions& options_;
   Stream chance_;
   std::vector<uint32_t> cast_;  // the nodes, in any order
 };
