@@ -12,22 +12,11 @@
 #include <cstdlib>
 #include <string>
 
-#include "absl/strings/charconv.h"
 #include "absl/strings/internal/cordz_info.h"
 #include "absl/strings/str_format.h"
 #include "absl/time/clock.h"
 #include "src/js/wasm/shim/pthread.h"
 #include "src/js/wasm/shim/single_thread.h"
-
-// Abseil would also read hexadecimal numbers, which nodes refuse.
-std::from_chars_result std::from_chars(const char* first, const char* last,
-                                       double& value) {
-  const char* const digits = first + (first != last && *first == '-' ? 1 : 0);
-  if (last - digits > 1 && digits[0] == '0' && (digits[1] | 0x20) == 'x')
-    last = digits + 1;
-  const absl::from_chars_result parsed = absl::from_chars(first, last, value);
-  return {parsed.ptr, parsed.ec};
-}
 
 // std::to_chars calls this for large whole numbers. The linker puts it in place
 // of libc++'s, which has the same results but 100 kB of tables.

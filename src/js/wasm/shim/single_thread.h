@@ -1,4 +1,4 @@
-// What the sources expect of a C++ library, and WASI's libc++ 19 lacks. Every
+// What the sources expect of a C++ library, and WASI's libc++ lacks. Every
 // file of the module includes this first.
 //
 // Locks do nothing, because there is one thread. What would wait is declared
@@ -7,21 +7,12 @@
 #define DOVETAIL_SRC_JS_WASM_SHIM_SINGLE_THREAD_H_
 #ifdef __wasm__
 
-#include <charconv>
 #include <mutex>
 #include <utility>
 
 _LIBCPP_BEGIN_NAMESPACE_STD
 
 struct mutex {
-  void lock() {}
-  void unlock() {}
-};
-
-// Only for those, and for an EdgeHost.
-template <class Mutex>
-struct [[maybe_unused]] unique_lock {
-  explicit unique_lock(Mutex&) {}
   void lock() {}
   void unlock() {}
 };
@@ -45,9 +36,6 @@ struct promise {
   future<T> get_future();
   void set_value(T);
 };
-
-from_chars_result from_chars(const char* first, const char* last,
-                             double& value);
 
 _LIBCPP_END_NAMESPACE_STD
 
