@@ -60,7 +60,8 @@ class Optimized(unittest.TestCase):
         self.assertGreater(len(frames), 3, trace)
         self.assertTrue(any("dovetail::" in it for it in frames), trace)
         self.assertNotIn("??", "".join(frames), trace)
-        self.assertRegex(frames[-1], r" in main\b", trace)
+        # main has no frame if it ends with a tail call.
+        self.assertIn("::Main(int, char**)", "".join(frames), trace)
 
 
 if __name__ == "__main__":
