@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { after, test } from "node:test";
 
 import { connect, openEdge } from "dovetail";
+import { WebSocket } from "ws";
 
 import { launch, newPage, newTab, openIn, serve } from "./browser.mjs";
 import { newClient, newDirectory, until } from "./setup.mjs";
@@ -83,7 +84,7 @@ test("an edge tells its function of a rejected token, and only of that", async (
   const user = newUser();
   const login = cachingLogin(user, null);
   const { token } = login;
-  const options = { nodes: urls[0], user, token, autoSync: false };
+  const options = { nodes: urls[0], user, token, WebSocket, autoSync: false };
   const edge = await openEdge(newDirectory(), options);
   t.after(() => edge.close());
   await rejects(edge.sync(), /there is no token/);
