@@ -36,6 +36,8 @@ glibcxx=$(readelf --version-info "$build"/bin/dovetail{,d,-bench} \
   "$build/lib/libdovetail.so" | grep -o 'GLIBCXX_[0-9.]*' | sort -V | tail -n 1)
 for name in dovetail dovetail-server libdovetail1; do
   sed "s/@GLIBCXX@/$glibcxx/" debian/preinst.in >"debian/$name.preinst"
+  printf '%s\n' "# It only lists the cache." \
+    "$name: maintscript-calls-ldconfig [preinst]" >>"debian/$name.lintian-overrides"
 done
 cat >debian/changelog <<CHANGELOG
 dovetail ($version) unstable; urgency=medium
