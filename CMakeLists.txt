@@ -148,6 +148,10 @@ if(NOT DOVETAIL_CLIENT_ONLY AND NOT DOVETAIL_LIBRARIES_ONLY)
   set(DOVETAIL_WITH_NODES ON)
   include(src/package/tuned.cmake)
   find_package(spdlog REQUIRED)
+  if(CMAKE_CXX_COMPILER_ID STREQUAL Clang AND fmt_VERSION MATCHES "^10\\.")
+    # Clang 20 and later reject its compile-time check of format strings.
+    target_compile_definitions(spdlog::spdlog INTERFACE FMT_CONSTEVAL=)
+  endif()
   find_package(benchmark REQUIRED)
 endif()
 

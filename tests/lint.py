@@ -161,7 +161,8 @@ def include_flags(root: str, build: str) -> list[str]:
         with open(commands, encoding="utf-8") as file:
             text = file.read()
         folders += re.findall(r"(?:-I|-isystem )(/[^\s\"]+)", text)
-        flags = re.findall(r"--gcc-install-dir=\S+|-include/\S+", text)
+        flags = re.findall(r"--gcc-install-dir=\S+|-include/\S+|-DFMT_\S+",
+                           text)
     return list(dict.fromkeys([*flags, *(f"-I{it}" for it in folders)]))
 
 
