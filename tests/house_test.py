@@ -1,13 +1,16 @@
 """Tests of the house's own tools: each tidiness rule and the linters find a
 planted fault and leave good code alone; the tally counts what ctest reports."""
 
+import json
 import os
 import shutil
 import sys
 import tempfile
 import unittest
+from pathlib import Path
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
+import gcc_check  # noqa: E402
 import lint  # noqa: E402
 import tally  # noqa: E402
 import tidy  # noqa: E402
@@ -285,6 +288,24 @@ class LintTest(unittest.TestCase):
         self.assertEqual(["src/new.py"], names)
         self.assertIn("missing a type annotation",
                       lint.mypy(self.root, self.build, names)[0])
+
+
+class GccCheckTest(unittest.TestCase):
+    def test_only_the_batches_of_changed_files_are_compiled(self):
+        with tempfile.TemporaryDirectory() as folder:
+            root = Path(folder)
+            units = []
+            for name, text in (("good", "int a;"), ("bad", "int b = c;")):
+                (root / f"{name}.cc").write_text(text)
+                batch = root / f"unity_{name}.cxx"
+                batch.write_text(f'#include "{root}/{name}.cc"\n')
+                units.append({"directory": folder, "file": str(batch),
+                              "command": f"g++ -c {batch}"})
+            (root / "compile_commands.json").write_text(json.dumps(units))
+            self.assertEqual([], gcc_check.errors(root, [root / "good.cc"]))
+            for changed in ("bad.cc", "bad.h"):
+                error, = gcc_check.errors(root, [root / changed])
+                self.assertIn("bad.cc:1:", error)
 
 
 CASE = '<testcase name="{}" status="{}">{}</testcase>'
