@@ -197,7 +197,7 @@ class ElementMatcher {
     match_.stored[origin] = Fate::kMoved;
   }
 
-  void PairInOrder(std::string ElementKeys::*key) {
+  void PairInOrder(std::string ElementKeys::* key) {
     std::map<absl::string_view, std::vector<size_t>> unpaired;
     for (size_t i = stored_keys_.size(); i-- > 0;) {
       if (IsFree(i) && !(stored_keys_[i].*key).empty())

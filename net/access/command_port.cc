@@ -104,7 +104,7 @@ void CommandPort::Refuse(HostOutput refusals) {
 }
 
 void CommandPort::OnOutput(HostOutput& output) {
-  for (size_t at = 0; replica::CommandReply & reply : output.commands) {
+  for (size_t at = 0; replica::CommandReply& reply : output.commands) {
     PrefetchAfter(output.commands, at++);
     const auto run = runs_.extract(reply.id);
     run.mapped()(std::move(reply));

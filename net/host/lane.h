@@ -260,7 +260,7 @@ class Host::Lane {
       Handle(std::move(*queued), now);
       ++handled;
     };
-    for (size_t at = 0; Boxed & queued : turn_) {
+    for (size_t at = 0; Boxed& queued : turn_) {
       PrefetchAfter(turn_, at++);
       if (IsOfClient(queued->input)) {
         TagClient(*queued);

@@ -36,7 +36,7 @@ FileWatch::Versions FileWatch::VersionsOf(
     const std::vector<std::string>& paths) {
   Versions versions;
   for (const std::string& path : paths) {
-    struct stat file {};
+    struct stat file{};
     if (::stat(path.c_str(), &file) != 0) return {};
     versions.emplace_back(
         file.st_ino,

@@ -236,7 +236,7 @@ absl::StatusOr<Identity> ParseIdentity(absl::string_view pem, size_t roots) {
 absl::StatusOr<std::string> ReadSecretFile(const std::string& path,
                                            absl::string_view what,
                                            absl::string_view holds) {
-  struct stat file {};
+  struct stat file{};
   DOVETAIL_ASSIGN_OR_RETURN(std::string bytes,
                             ReadRegularFile(path, what, file));
   DOVETAIL_RETURN_IF_ERROR(CheckMode(path, file, holds));
@@ -245,7 +245,7 @@ absl::StatusOr<std::string> ReadSecretFile(const std::string& path,
 
 absl::StatusOr<std::string> ReadPublicFile(const std::string& path,
                                            absl::string_view what) {
-  struct stat file {};
+  struct stat file{};
   return ReadRegularFile(path, what, file);
 }
 
@@ -262,7 +262,7 @@ absl::StatusOr<Identity> ReadIdentity(const std::string& path) {
   size_t files = 0;
   size_t roots = 0;
   for (const std::string& name : IdentityFiles(path)) {
-    struct stat file {};
+    struct stat file{};
     DOVETAIL_ASSIGN_OR_RETURN(std::string part,
                               ReadRegularFile(name, "the identity file", file));
     const bool secret = absl::StrContains(part, "PRIVATE KEY");

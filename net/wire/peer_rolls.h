@@ -1,5 +1,5 @@
-// Roll calls (replica/protocol/roll_message.h) in frames between nodes: a part of
-// peer_codec.
+// Roll calls (replica/protocol/roll_message.h) in frames between nodes: a part
+// of peer_codec.
 #ifndef DOVETAIL_NET_WIRE_PEER_ROLLS_H_
 #define DOVETAIL_NET_WIRE_PEER_ROLLS_H_
 

@@ -36,9 +36,8 @@ template <class Entries>
 bool HasAny(const Entries& entries, const crdt::DeltaLeaf& leaf,
             const std::vector<crdt::Dot>& dots) {
   const uint64_t hash = NameOfLeaf(leaf).second;
-  return std::ranges::any_of(dots, [&](crdt::Dot dot) {
-    return entries.contains({hash, dot});
-  });
+  return std::ranges::any_of(
+      dots, [&](crdt::Dot dot) { return entries.contains({hash, dot}); });
 }
 
 }  // namespace

@@ -9,7 +9,7 @@
 #include "rocksdb/version.h"
 
 #define DOVETAIL_ROCKSDB_AT_LEAST(major, minor) \
-  (ROCKSDB_MAJOR * 100 + ROCKSDB_MINOR >= (major)*100 + (minor))
+  (ROCKSDB_MAJOR * 100 + ROCKSDB_MINOR >= (major) * 100 + (minor))
 
 namespace dovetail::replica {
 

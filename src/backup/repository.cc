@@ -110,7 +110,7 @@ Repository::~Repository() { ::close(marker_); }
 
 // Byte 0 is for writers, and byte 1 for readers. A lock ends with its process.
 absl::Status Repository::Lock(Access access) const {
-  struct flock lock {};
+  struct flock lock{};
   lock.l_type = access == Access::kRead ? F_RDLCK : F_WRLCK;
   lock.l_whence = SEEK_SET;
   lock.l_start = access == Access::kRead ? 1 : 0;

@@ -92,7 +92,8 @@ auto BasicJson<M>::Save(JsonDraft& draft, const JsonText& edited,
 template <Mode M>
 auto BasicJson<M>::Read(const ReadOptions& options) const
     -> ReadingOf<std::optional<std::string>>
-requires Reads<M> {
+  requires Reads<M>
+{
   using Text = Reading<std::optional<std::string>>;
   return internal::Fetch<M, std::optional<std::string>>(
       this->place_, internal::NewRead(this->place_, options), options,
@@ -108,7 +109,8 @@ requires Reads<M> {
 template <Mode M>
 auto BasicJson<M>::ReadDraft(const ReadOptions& options) const
     -> ReadingOf<JsonDraft>
-requires Reads<M> {
+  requires Reads<M>
+{
   return internal::Fetch<M, JsonDraft>(
       this->place_, NewReadOfEntries(this->place_), options,
       std::bind_front(ToDraft, this->place_.submitter->source()));
@@ -117,7 +119,8 @@ requires Reads<M> {
 template <Mode M>
 auto BasicJson<M>::Conflicts(const ReadOptions& options) const
     -> ReadingOf<std::vector<JsonConflict>>
-requires Reads<M> {
+  requires Reads<M>
+{
   return internal::Fetch<M>(this->place_, NewReadOfEntries(this->place_),
                             options, &ToConflicts);
 }

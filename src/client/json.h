@@ -76,13 +76,15 @@ class BasicJson : public Handle<M> {
   // Compact, with sorted members; nullopt: it is absent. On an edge that cannot
   // tell, because it has not downloaded the key: Unavailable.
   ReadingOf<std::optional<std::string>> Read(
-      const ReadOptions& options = {}) const requires Reads<M>;
+      const ReadOptions& options = {}) const
+    requires Reads<M>;
   // Also of an absent document, which a save creates. On an edge, see held().
-  ReadingOf<JsonDraft> ReadDraft(
-      const ReadOptions& options = {}) const requires Reads<M>;
+  ReadingOf<JsonDraft> ReadDraft(const ReadOptions& options = {}) const
+    requires Reads<M>;
   // The values that have lost against concurrent ones.
   ReadingOf<std::vector<JsonConflict>> Conflicts(
-      const ReadOptions& options = {}) const requires Reads<M>;
+      const ReadOptions& options = {}) const
+    requires Reads<M>;
 };
 
 using Json = BasicJson<Blocking>;

@@ -77,9 +77,9 @@ std::optional<Finding> FindUnderReplication(const Survey& cluster) {
                    "; the fewest is ", copies.fewest),
       "",
       "",
-      MembersWhere(cluster, [&](const auto& it) {
-        return !copies.IsComplete(it.id, ring);
-      })};
+      MembersWhere(
+          cluster,
+          [&](const auto& it) { return !copies.IsComplete(it.id, ring); })};
   if (finding.nodes.empty()) {
     finding.advice =
         "There are too few members. Start another node with --join";

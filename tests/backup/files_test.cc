@@ -30,7 +30,7 @@ namespace {
 namespace fs = std::filesystem;
 
 ino_t NodeOf(const fs::path& path) {
-  struct stat found {};
+  struct stat found{};
   return ::stat(path.c_str(), &found) == 0 ? found.st_ino : 0;
 }
 
@@ -42,7 +42,7 @@ class SyncProbe {
   ~SyncProbe() { active = nullptr; }
 
   void OnSync(int fd) {
-    struct stat found {};
+    struct stat found{};
     if (::fstat(fd, &found) != 0) return;
     const absl::MutexLock lock(&mutex_);
     synced_.insert(found.st_ino);
@@ -152,7 +152,7 @@ TEST_CASE("Backup: the names above it last, too") {
 // Of everything below `path`, and of `path`.
 void CheckOwnersAlone(const fs::path& path) {
   CAPTURE(path.string());
-  struct stat found {};
+  struct stat found{};
   REQUIRE(::stat(path.c_str(), &found) == 0);
   CHECK((found.st_mode & (S_IRWXG | S_IRWXO)) == 0);
   if (!fs::is_directory(path)) return;

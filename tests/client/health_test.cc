@@ -33,7 +33,7 @@ std::string Objections(const ClusterView& view, const std::string& node) {
 
 TEST_CASE("Health: each threshold has its finding") {
   const struct {
-    uint64_t Report::*field;
+    uint64_t Report::* field;
     uint64_t fine, bad;
     const char* finding;
   } cases[] = {

@@ -46,9 +46,7 @@ constexpr auto kLastingFaults = std::to_array<LastingFault>({
      },
      false},
     {"is no owner any more",
-     [](World& w, size_t v) {
-       w.ChangeRing({{3, (v + 1) % 3, (v + 2) % 3}});
-     }},
+     [](World& w, size_t v) { w.ChangeRing({{3, (v + 1) % 3, (v + 2) % 3}}); }},
 });
 
 // Empty if there is none.

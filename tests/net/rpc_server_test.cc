@@ -81,8 +81,7 @@ struct Door {
                              CHECK(error);
                              ended = true;
                            });
-    RunUntil(
-        loop, [&] { return ended; }, file, line);
+    RunUntil(loop, [&] { return ended; }, file, line);
   }
   // What comes in answer to `text`, until the server hangs up.
   std::string Exchange(const std::string& text,
@@ -95,8 +94,7 @@ struct Door {
     boost::asio::async_read(
         *socket, boost::asio::dynamic_buffer(answer),
         [&](const boost::system::error_code&, size_t) { ended = true; });
-    RunUntil(
-        loop, [&] { return ended; }, file, line);
+    RunUntil(loop, [&] { return ended; }, file, line);
     return answer;
   }
   bool Logged(const std::string& part) const {

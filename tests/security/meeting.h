@@ -55,8 +55,7 @@ inline absl::StatusOr<Channel> Visit(EventLoop& loop, const Endpoint& where,
               [&](absl::StatusOr<Channel> channel) {
                 there.emplace(std::move(channel));
               });
-  RunUntil(
-      loop, [&] { return there.has_value(); }, file, line);
+  RunUntil(loop, [&] { return there.has_value(); }, file, line);
   return *std::move(there);
 }
 
@@ -103,8 +102,7 @@ inline std::string Hear(EventLoop& loop, Channel& channel,
                      heard = error ? error.message()
                                    : std::string(buffer.data(), bytes);
                    });
-  RunUntil(
-      loop, [&] { return heard.has_value(); }, file, line);
+  RunUntil(loop, [&] { return heard.has_value(); }, file, line);
   return *heard;
 }
 
@@ -114,8 +112,7 @@ inline void Say(EventLoop& loop, Channel& channel, const std::string& words,
   bool said = false;
   channel.Write(boost::asio::buffer(words),
                 [&](const boost::system::error_code&, size_t) { said = true; });
-  RunUntil(
-      loop, [&] { return said; }, file, line);
+  RunUntil(loop, [&] { return said; }, file, line);
 }
 
 }  // namespace dovetail::net

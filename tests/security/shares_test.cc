@@ -98,7 +98,9 @@ TEST_CASE("Memory: who has most in flight is turned away first, admins never") {
   const absl::Status refused = memory.Admit(*greedy);
   CHECK(absl::IsResourceExhausted(refused));
   CHECK(replica::RetryAfterOf(refused).has_value());
-  { const auto over = std::move(a); }  // its call has ended
+  {
+    const auto over = std::move(a);
+  }  // its call has ended
   CHECK(memory.Admit(*greedy).ok());
 }
 

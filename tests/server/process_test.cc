@@ -43,7 +43,7 @@ TEST_CASE("Process: a line of the log stays one line") {
 }
 
 unsigned ModeOf(const std::string& path) {
-  struct stat found {};
+  struct stat found{};
   REQUIRE(::stat(path.c_str(), &found) == 0);
   return found.st_mode & 0777U;
 }

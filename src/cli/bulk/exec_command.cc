@@ -45,7 +45,7 @@ absl::StatusOr<Job> ExecJob(const ExecWords& words, const CallOptions& call,
   options.in_flight = words.in_flight;
   if (streams.show_progress) options.progress = &streams.error;
   std::shared_ptr<std::istream> file;
-  struct stat info {};
+  struct stat info{};
   const bool standard_input = words.file == "-";
   if (!standard_input) {
     DOVETAIL_ASSIGN_OR_RETURN(file, OpenInput(words.file));

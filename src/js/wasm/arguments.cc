@@ -75,9 +75,8 @@ dovetail_json Arguments::Json() {
 dovetail_query Arguments::Query() {
   const dovetail_bytes bucket = Bytes();
   const dovetail_bytes prefix = Bytes();
-  const auto where = List([this] {
-    return dovetail_predicate{Bytes(), Bytes(), Bytes()};
-  });
+  const auto where =
+      List([this] { return dovetail_predicate{Bytes(), Bytes(), Bytes()}; });
   return {bucket, prefix,  where.data(), where.size(), Bytes(),
           Flag(), Limit(), Bytes(),      Flag()};
 }

@@ -7,7 +7,7 @@
 namespace dovetail::server {
 
 bool RemovalWatch::WasRemoved() {
-  struct stat file {};
+  struct stat file{};
   if (::stat(lock_file_.c_str(), &file) != 0)
     return errno == ENOENT || errno == ENOTDIR;
   const std::pair found(file.st_dev, file.st_ino);

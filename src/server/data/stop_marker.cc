@@ -24,7 +24,7 @@ std::string PathOfMarker(const Config& config) {
 
 // The change time would not do: Kubernetes changes the owner at every mount.
 absl::StatusOr<std::string> IdentityOf(const std::string& path) {
-  struct statx file {};
+  struct statx file{};
   if (::statx(AT_FDCWD, path.c_str(), 0, STATX_INO | STATX_BTIME, &file) != 0)
     return files::FailedTo("examine", path, errno);
   if ((file.stx_mask & STATX_BTIME) == 0) file.stx_btime = {};

@@ -175,7 +175,7 @@ uint64_t BytesOfMb(uint64_t mb) { return mb << 20; }
 // --- Kinds of rows ----------------------------------------------------------
 
 template <class T>
-Setting Parsed(const char* key, T Config::*field,
+Setting Parsed(const char* key, T Config::* field,
                absl::Status (*parse)(T&, const std::string&),
                const char* default_value, const char* help,
                Apply apply = nullptr) {
@@ -186,14 +186,14 @@ Setting Parsed(const char* key, T Config::*field,
 }
 
 // A number goes to a field, to a duration in milliseconds, or to a function.
-void Store(Config& config, uint32_t Config::*field, uint32_t number) {
+void Store(Config& config, uint32_t Config::* field, uint32_t number) {
   config.*field = number;
 }
-void Store(Config& config, std::optional<uint32_t> Config::*field,
+void Store(Config& config, std::optional<uint32_t> Config::* field,
            uint32_t number) {
   config.*field = number;
 }
-void Store(Config& config, absl::Duration Config::*field, uint32_t number) {
+void Store(Config& config, absl::Duration Config::* field, uint32_t number) {
   config.*field = absl::Milliseconds(number);
 }
 void Store(Config& config, void (*set)(Config&, uint32_t), uint32_t number) {

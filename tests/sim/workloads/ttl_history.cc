@@ -143,9 +143,11 @@ bool TtlHistory::MustBeGone(const TtlRequest& write, int64_t began,
     // A time that has passed on arrival is postponed to the last write.
     const int64_t latest = std::max(passes, setter.ended + setup.skew);
     return is_before && latest + uncertain < clock &&
-           std::ranges::none_of(requests_, [&](const TtlRequest& other) {
-             return MayRevive(other, setter, passes, setup);
-           });
+           std::ranges::none_of(
+               requests_,
+               [&](const TtlRequest& other) {
+                 return MayRevive(other, setter, passes, setup);
+               });
   };
   return HasDefaultPassed(clock, setup) ||
          (setup.majorities_meet && std::ranges::any_of(requests_, ends));

@@ -1,5 +1,6 @@
 // Shows the judge messages as the parts of a shard see them: with whole sets of
-// events in place of abridged ones (replica/shard/abridger.h). It forgets no base.
+// events in place of abridged ones (replica/shard/abridger.h). It forgets no
+// base.
 #ifndef DOVETAIL_TESTS_SIM_WORLD_WHOLE_MESSAGES_H_
 #define DOVETAIL_TESTS_SIM_WORLD_WHOLE_MESSAGES_H_
 
