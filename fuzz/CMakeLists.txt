@@ -1,5 +1,5 @@
 # Each target is a libFuzzer binary with DOVETAIL_FUZZ (clang), and always a
-# test that replays its corpus.
+# test of the full tier that replays its corpus.
 #
 # dovetail_fuzz(NAME LIBRARIES...): from NAME.cc and corpus/NAME/.
 function(dovetail_fuzz name)
@@ -15,10 +15,12 @@ function(dovetail_fuzz name)
   endif()
   add_test(NAME fuzz_${name}_corpus
     COMMAND fuzz_${name} ${replay} ${CMAKE_CURRENT_SOURCE_DIR}/corpus/${name})
+  full_tier(fuzz_${name} fuzz_${name}_corpus)
 endfunction()
 
 add_library(dovetail_fuzz_replay OBJECT replay_main.cc)
 target_link_libraries(dovetail_fuzz_replay PRIVATE dovetail_test_flags)
+full_tier(dovetail_fuzz_replay)
 
 if(DOVETAIL_FUZZ)
   # Coverage guides by what is fuzzed, not by what checks it.

@@ -169,7 +169,8 @@ std::string ChangesOfDifferentPlaces(const DrawBelow& below) {
   return Describe(pair.base, pair.drafts, found);
 }
 
-TEST_CASE("json: two saves of different places keep both and nothing else") {
+TEST_CASE("json: two saves of different places keep both and nothing else" *
+          doctest::test_suite("full")) {
   CheckPairs("json: two saves of different places keep both and nothing else",
              20'000, ChangesOfDifferentPlaces);
 }
