@@ -13,19 +13,13 @@
 #include <vector>
 
 #include "src/client/connection/steady_clock.h"
+#include "tests/client/fake_cluster.h"
 #include "tests/client/fake_node.h"
 #include "tests/client/submitting.h"
 #include "tests/wait.h"
 
 namespace dovetail {
 namespace {
-
-std::unique_ptr<Client> Open(const std::vector<std::string>& nodes,
-                             const ClientOptions& options = {}) {
-  auto client = Client::Connect(nodes, options);
-  REQUIRE_MESSAGE(client.ok(), client.status().ToString());
-  return *std::move(client);
-}
 
 bool Says(const absl::Status& status, const char* what) {
   return std::string(status.message()).find(what) != std::string::npos;
