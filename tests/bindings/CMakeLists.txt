@@ -9,7 +9,7 @@ add_dependencies(process_programs dovetail_python stock_client)
 process_test("python: the same calls on a client and an edge" api_test.py)
 process_test("python: documents in maps" document_test.py)
 process_test("python: the type json" json_test.py)
-process_test("real: the commands for json" json_cli_test.py)
+process_test("real: the commands for json" json_cli_test.py FULL)
 process_test("python: queries and indexes" queries_test.py)
 process_test("python: results of queries and their totals" results_test.py)
 process_test("real: a live query gets past a write on a failed node"

@@ -34,7 +34,7 @@ process_test("health: certificates, zones, lost members and quotas"
 process_test("health: blocked conditions, and an edge that waits"
              findings_test.py FULL Blocked)
 process_test("real: a withdrawn signing key stops working"
-             token_keys_test.py Url Siblings)
+             token_keys_test.py Url)
 process_test("real: a withdrawn signing key of a file or discovery stops working"
-             token_keys_test.py FULL File Discovery)
+             token_keys_test.py FULL File Discovery Siblings)
 process_test("health: the remedies for disks work" disks_test.py FULL)

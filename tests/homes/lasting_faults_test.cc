@@ -82,7 +82,8 @@ std::string LateError(const LastingFault& fault, uint64_t seed) {
   return unanswered > 0 ? absl::StrCat(unanswered, " have no answer") : error;
 }
 
-TEST_CASE("Redis: a busy partition is served while one fault lasts") {
+TEST_CASE("Redis: a busy partition is served while one fault lasts" *
+          doctest::test_suite("full")) {
   for (const LastingFault& fault : kLastingFaults) {
     for (uint64_t seed = 1; seed <= 6; ++seed) {
       CHECK_MESSAGE(LateError(fault, seed) == "", std::string(fault.name),

@@ -61,7 +61,9 @@ process_test("real: a backup is incremental, and can be killed at any point"
 process_test("real: accidents with backups and copied volumes lose nothing"
              backup_accidents_test.py FULL)
 process_test("real: a restore keeps objects whose TTL was extended"
-             ttl_safety_test.py restore newer_writes restore_by_node messages)
+             ttl_safety_test.py restore)
+process_test("real: other restores keep such objects too, and say so"
+             ttl_safety_test.py FULL newer_writes restore_by_node messages)
 process_test("real: a write to an empty disk survives an earlier expiry time"
              ttl_safety_test.py FULL empty_disk)
 process_test("real: extended TTLs survive a rolling restart and a killed restore"
