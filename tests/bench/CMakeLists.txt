@@ -46,7 +46,7 @@ full_tier(dovetail-count dovetail-fleet dovetail-micro dovetail-ring-table
 
 # In the quick tier, because it covers `cluster replace`.
 process_test("the table of large objects can be made"
-             large_objects.py FULL --elements 5000)
+             large_objects.py --elements 5000)
 process_test("the table of many writers can be made"
              many_writers.py FULL
              --devices 1500 --turns 1 --seconds 1)
