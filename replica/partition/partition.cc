@@ -110,8 +110,8 @@ Partition::Partition(PartitionId id, uint32_t partitions, crdt::ActorId actor,
       log_(id, known_, rows, storage, options.log_block_events),
       state_(id, progress_),
       rows_(id, partitions, options, rows, storage, state_, entries_),
-      repair_({id, partitions, actor, next_counter_, store_, known_, log_,
-               rows_, state_, progress_, entries_}) {}
+      repair_({id, actor, next_counter_, store_, known_, log_, rows_, state_,
+               progress_, entries_}) {}
 
 absl::StatusOr<ApplyOutcome> Partition::Apply(const crdt::Delta& delta,
                                               absl::string_view encoded) {

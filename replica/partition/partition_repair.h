@@ -39,7 +39,6 @@ struct Remains;
 // The rest of the partition, which must outlive its repair.
 struct RepairedPartition {
   PartitionId id;
-  uint32_t partitions;
   // The event that this process mints next here.
   crdt::ActorId actor;
   const uint64_t& next_counter;
@@ -57,7 +56,6 @@ class PartitionRepair {
  public:
   explicit PartitionRepair(const RepairedPartition& of)
       : id_(of.id),
-        partitions_(of.partitions),
         actor_(of.actor),
         next_counter_(of.next_counter),
         store_(of.store),
@@ -235,7 +233,6 @@ class PartitionRepair {
                        SumChanges& changes, LiveDots& live);
 
   const PartitionId id_;
-  const uint32_t partitions_;
   const crdt::ActorId actor_;
   const uint64_t& next_counter_;
   RowStore& store_;
