@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "absl/time/time.h"
 #include "crdt/check.h"
 #include "crdt/hooks.h"
 #include "crdt/json/collect.h"
@@ -13,6 +14,7 @@
 #include "crdt/siblings.h"
 #include "replica/partition/partition.h"
 #include "replica/partition/schema_guard.h"
+#include "replica/retry_after.h"
 
 namespace dovetail::replica {
 namespace {
@@ -26,6 +28,13 @@ bool BeginsInterval(const Coverage& applied, const crdt::DotRun& events) {
 
 bool NamesDots(const crdt::Operation& operation) {
   return operation.observed || operation.verb == crdt::Verb::kEdit;
+}
+
+// Forged tokens can occupy the room for good. An honest token's events are
+// usually on their way, and it needs no room once they have arrived.
+absl::Status NoTokenRoom(absl::string_view message) {
+  return WithRetryAfter(absl::UnavailableError(message),
+                        absl::Milliseconds(100));
 }
 
 // An edge retries an unavailable write forever, but the events may be lost for
@@ -282,14 +291,14 @@ absl::Status Partition::CheckTokenRoom(
                 known_.bytes_in_shard())};
     if (known_.token_shares().TryCharge(author, id_, added, left))
       return absl::OkStatus();
-    return absl::UnavailableError(
+    return NoTokenRoom(
         absl::StrCat("the token references ", more,
                      " events that have not reached this node yet, which "
                      "exceeds this identity's share of superseded_dots_max. "
                      "Try another node, or try again later"));
   }
   DOVETAIL_MARK("token: no room for events that have not come here");
-  return absl::UnavailableError(absl::StrCat(
+  return NoTokenRoom(absl::StrCat(
       "the token references ", more,
       " events that have not reached this node yet, and the node is already "
       "waiting for ",

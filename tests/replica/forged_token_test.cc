@@ -8,6 +8,7 @@
 #include "crdt/path.h"
 #include "doctest/doctest.h"
 #include "replica/partition/token_shares.h"
+#include "replica/retry_after.h"
 #include "tests/replica/cluster.h"
 
 namespace dovetail::replica {
@@ -91,6 +92,7 @@ TEST_CASE(
   CHECK_MESSAGE(absl::IsUnavailable(refused), refused.ToString());
   CHECK(refused.message().find("superseded_dots_max") !=
         absl::string_view::npos);
+  CHECK(RetryAfterOf(refused).has_value());  // or no library would try again
   CHECK(cluster.at(1).ContextOf(PartitionId{0}).applied.dot_count() == events);
   // What is waited for already, and what is here, takes none.
   CHECK(cluster.Write(1, third).ok());
@@ -99,6 +101,19 @@ TEST_CASE(
   CHECK(cluster.Show(1, Type::kRegister, "v") == "\"bob\"");
   CHECK(cluster.Write(1, DeleteOf("v", {bob})).ok());
   CHECK(cluster.Show(1, Type::kRegister, "v") == "absent");
+}
+
+// It is refused until the node has caught up; see docs/decisions.md.
+TEST_CASE("Forged token: it does not delay an honest one at a node that lags" *
+          doctest::should_fail()) {
+  ShardOptions options;
+  options.superseded_dots_max = 1;
+  Cluster cluster(2, 1, options);
+  REQUIRE(cluster.Write(0, WriteTo("v", "bob")).ok());
+  DropAll(cluster);
+  const Dot bob = FirstEvent(cluster.at(0));
+  REQUIRE(cluster.Write(1, DeleteOf("own", {{kNobody, 1}})).ok());
+  CHECK(cluster.Write(1, DeleteOf("v", {bob})).ok());
 }
 
 TEST_CASE("Forged token: a megabyte of dots is refused, and leaves nothing") {
@@ -178,6 +193,7 @@ TEST_CASE("Forged token: one identity leaves room for the tokens of others") {
   absl::Status last;
   for (uint32_t i = 0; i < 300; ++i) last = remove(i % 3, UserAuthor(0));
   CHECK(absl::IsUnavailable(last));
+  CHECK(RetryAfterOf(last).has_value());
   CHECK(remove(0, UserAuthor(1)).ok());
   // Many accounts together leave room for certificate identities.
   for (uint32_t i = 0; i < 300; ++i) last = remove(i % 3, UserAuthor(i));
