@@ -42,7 +42,6 @@ def bulk_changes(site):
                "111 objects .*")
     harness.require(not any("secret" in it or "reader: " in it
                             for it in audit_lines(site)), audit_lines(site))
-    secured.forget_identity()
 
 
 def without_tls(site):
@@ -145,7 +144,6 @@ def backup_permission(site):
     site.run("a", "revoke client/backup all '*'")
     harness.wait_until(lambda: "may not" in site.attempt(
         "a", f"backup create late --to repo {backup}").stdout, "a refusal")
-    secured.forget_identity()
 
 
 if __name__ == "__main__":

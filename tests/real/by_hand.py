@@ -166,6 +166,8 @@ def main(doc, *cases, **numbers):
     def play(options, directory):
         binaries = os.path.abspath(options.bin)
         for name in options.cases or by_name:
+            # An earlier case may have set it, even one that failed.
+            os.environ.pop("DOVETAIL_IDENTITY", None)
             os.mkdir(os.path.join(directory, name))
             site, began = Site(binaries, options), time.monotonic()
             try:
@@ -177,7 +179,6 @@ def main(doc, *cases, **numbers):
                 site.kill(*site.processes)
             print(f"{name}: {time.monotonic() - began:.0f} s", flush=True)
 
-    os.environ.pop("DOVETAIL_IDENTITY", None)
     parser = harness.parser_of(doc)
     parser.add_argument("cases", nargs="*", help=", ".join(by_name))
     for name, default in numbers.items():

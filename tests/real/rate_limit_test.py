@@ -31,14 +31,12 @@ def prepare(site):
 def finish(site, exported):
     harness.require(site.run("a", "export b") == exported,
                     "the bucket differs from the backup")
-    secured.forget_identity()
 
 
 def export(site):
     limited, exported = prepare(site)
     harness.require(site.run("a", f"export b {limited}") == exported,
                     "the export differs from an admin's")
-    secured.forget_identity()
 
 
 def clear_and_undelete(site):

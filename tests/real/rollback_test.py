@@ -172,7 +172,6 @@ def missing_permissions(site):
         site.run("a", f"backup rollback repo b --yes {identity}",
                  f"may not {lacking}", status=1)
         site.run("a", "set read b k", "bad, good")
-    secured.forget_identity()
 
 
 def redis_keys(site):

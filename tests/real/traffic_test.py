@@ -71,7 +71,6 @@ def hot_key(site):
             harness.require("hot" not in said, said)
         site.kill("c")
         site.run("a", "top", "(?s)lacks the requests to c.*b hot")
-    secured.forget_identity()
 
 
 def slow_replica(site):
