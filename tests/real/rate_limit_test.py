@@ -56,5 +56,23 @@ def rollback(site):
     finish(site, exported)
 
 
+def redis_database(site):
+    """Its writes have no operation IDs, and each must still count once."""
+    limited, _ = prepare(site)
+    site.soon("a", "cluster enable-redis")
+    bulk.execute(site, "a", (
+        bulk.on(key, "string", "add", "redis:0", amount=7) for key in KEYS))
+    site.run("a", "backup create y --to repo")
+    exported = site.run("a", "export redis:0")
+    for command in ("undelete", "rollback --yes"):
+        site.run("a", "bucket clear redis:0 --yes")
+        # Within so short a timeout, the library does not wait for its turn.
+        site.run("a", f"backup {command} repo redis:0 --writers-stopped "
+                 f"--timeout 2s {limited}")
+        harness.require(site.run("a", "export redis:0") == exported,
+                        f"after {command}, the bucket differs from the backup")
+
+
 if __name__ == "__main__":
-    sys.exit(by_hand.main(__doc__, export, clear_and_undelete, rollback))
+    sys.exit(by_hand.main(__doc__, export, clear_and_undelete, rollback,
+                          redis_database))

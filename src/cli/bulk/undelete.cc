@@ -554,10 +554,13 @@ std::vector<Result> Undeleter::Execute(
     const std::vector<Operation>& operations) {
   Client& client = *(large_ == &resumed_ ? interrupted_ : own_).client;
   std::vector<Result> results = client.Execute(operations, call_);
-  for (size_t i = 0; has_ids_ && i < results.size(); ++i) {
-    results[i] = Patiently(std::move(results[i]), [&] {
-      return client.Execute({operations[i]}, call_).front();
-    });
+  for (size_t i = 0; i < results.size(); ++i) {
+    const bool is_idempotent =
+        has_ids_ || !std::holds_alternative<Write>(operations[i]);
+    results[i] = Patiently(
+        std::move(results[i]),
+        [&] { return client.Execute({operations[i]}, call_).front(); },
+        is_idempotent ? internal::IsTransient : IsRefusedForNow);
     if (!results[i].ok() && !IsConditionFailed(results[i].status())) break;
   }
   return results;

@@ -113,7 +113,8 @@ class Undeleter {
   Sequence& SequenceOf(const ObjectId& object);
   // Sends each write with its condition, and returns how many failed it.
   absl::StatusOr<size_t> ExecuteConditional(std::vector<Operation> writes);
-  // Both retry, so the operations must be idempotent.
+  // Both retry. In a Redis database, whose writes have no IDs, they repeat only
+  // those that had no effect.
   std::vector<Result> Execute(const std::vector<Operation>& operations);
   absl::Status ExecuteAll(const std::vector<Operation>& operations);
 
