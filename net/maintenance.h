@@ -24,6 +24,8 @@ inline constexpr size_t kSnapshotChunkBytes = 1 << 20;
 inline constexpr size_t kEventsPageBytes = 512 << 10;
 inline constexpr size_t kBucketSizesPerCall = 1000;
 inline constexpr size_t kHiddenPerCall = 256;
+// Where `backup undelete` and `backup rollback` record their progress.
+inline constexpr char kUndeleteBucket[] = "dovetail:undelete";
 
 // Encoded crdt::EventSets.
 using EventsByPartition = std::map<replica::PartitionId, std::string>;

@@ -435,6 +435,16 @@ absl::StatusOr<Allowed<MakeBackup>> Gate::Pass(MakeBackup backup) {
   return Allowed(std::move(backup));
 }
 
+absl::Status Gate::Check(const AskCopies& ask) {
+  // An undelete must know whether the cluster has the events of its backup. It
+  // names them itself, and gets only the state of each partition's copy.
+  const bool asks_for_events = ask.events_from != AskCopies().events_from;
+  if (!free_ && !user_ && !asks_for_events &&
+      Rights().May(Right::kWrite, kUndeleteBucket, ""))
+    return absl::OkStatus();
+  return CheckBackup();
+}
+
 absl::Status Gate::Check(const NoteBulkChange& note) {
   if (user_) return CheckAdmin("report a bulk change");
   // So that nobody can put into the log what they could not have done.
@@ -466,7 +476,7 @@ absl::StatusOr<Allowed<MaintenanceRequest>> Gate::Pass(
         allowed = CheckBackup();
         if (allowed.ok()) audit_(absl::StrCat(who_, ": fetch a backup"));
       },
-      [&](const AskCopies&) { allowed = CheckBackup(); },
+      [&](const AskCopies& ask) { allowed = Check(ask); },
       [&](const ReadSnapshot&) { allowed = CheckBackup(); },
       [&](const ReleaseSnapshot&) { allowed = CheckBackup(); },
       [&](const NoteBackup&) { allowed = CheckBackup(); });

@@ -184,6 +184,7 @@ class Gate {
                               const Memberships& known);
   absl::Status Check(const replica::SchemaRequest& request);
   absl::Status Check(const NoteBulkChange& note);
+  absl::Status Check(const AskCopies& ask);
   absl::Status CheckBackup();
   // For what rules cannot give.
   absl::Status CheckAdmin(absl::string_view act);

@@ -133,17 +133,66 @@ def same_cluster_lost_them(site):
     take_step(site, "a", "R", wanted, False)
 
 
-def unchecked_undelete(site):
-    """Only an admin can ask the members which writes they have."""
+def client_identity(site):
+    """It may undo a delete, but only an admin may record a loss."""
     secured.found(site, "a")
-    client = secured.client(site, "web", "all '*'")
+    client = secured.client(site, "web", "read,list,write,delete b",
+                            "read,list,write,delete dovetail:undelete")
+    flags = "--identity prod-ca/a.pem"
+    site.run("a", "counter add b deleted 5")
+    site.run("a", "backup create sun --to repo")
+    site.run("a", "bucket clear b --yes")
+    said = site.run("a", f"{STEPS['U']} {client}", "1 restored")
+    harness.require("twice" not in said, said)
+
+    site.kill("a")
+    shutil.copytree("a", "image")
+    site.start("a", flags)
+    site.soon("a", "counter add b stock 100")
+    site.run("a", "backup create mon --to repo")
+    wanted = bulk.contents(site, "a")
+    site.kill("a")
+    shutil.rmtree("a")
+    shutil.copytree("image", "a")
+    site.start("a", flags)
+    site.soon("a", "counter read b deleted")
+    done = site.attempt("a", f"{STEPS['U']} {client}")
+    harness.require(done.returncode != 0 and "twice" in done.stdout,
+                    done.stdout)
+    site.run("", "ca issue node restorer")
+    site.run("a", f"{STEPS['R']} --node-identity prod-ca/restorer.pem")
+    bulk.require_same(bulk.contents(site, "a"), wanted, "after the restore")
+
+
+def member_is_down(site):
+    """It alone has the increment, which it brings back when it returns."""
+    site.found(*"abc")
+    site.kill("a", "b")
+    site.soon("c", "string add b stock 100 --w 1")
+    site.run("c", "backup create mon", "c/mon", 1)  # a and b fail
+    site.kill("c")
+    for machine in "ab":
+        site.start(machine, site.members("abc"))
+    site.soon("a", "set read b k --quorums strict")
+    undelete = "backup undelete backups/c/mon b"
+    said = site.attempt("a", undelete).stdout
+    site.start("c", site.members("abc"))
+    read = "string read b stock --r all --quorums strict"
+    site.soon("a", read, "100")
+    harness.require("is down (c)" in said, said)
+    site.soon("a", undelete, "0 restored")
+    site.run("a", read, "100")
+
+
+def member_cannot_be_asked(site):
+    """As through a tunnel, where the undelete must still work."""
+    site.found("a")
     site.run("a", "counter add b stock 100")
     site.run("a", "backup create mon --to repo")
-    for identity in (client, ""):
-        site.run("a", "bucket clear b --yes")
-        said = site.run("a", f"{STEPS['U']} {identity}", "1 restored")
-        harness.require(("will count twice" in said) == bool(identity), said)
-    secured.forget_identity()
+    site.kill("a")
+    site.start("a", f"--advertise {site.address('nowhere')}")
+    site.soon("a", "bucket clear b --yes")
+    site.run("a", STEPS["U"], "(?s)warning: cannot check.*1 restored")
 
 
 def record_follows_the_data(site):
@@ -208,4 +257,5 @@ if __name__ == "__main__":
     sys.exit(by_hand.main(__doc__, undelete_first, every_order, every_kind,
                           undelete_after_a_delete, same_cluster_lost_them,
                           record_follows_the_data, newer_than_the_restore,
-                          edge_without_increments, unchecked_undelete))
+                          edge_without_increments, client_identity,
+                          member_is_down, member_cannot_be_asked))

@@ -175,6 +175,20 @@ TEST_CASE("Gate: maintenance is for admins") {
   }
 }
 
+TEST_CASE("Gate: an undelete may ask whether events are applied, not which") {
+  const IdentityName who{"shop", Role::kClient, "ann"};
+  for (const std::string bucket : {kUndeleteBucket, "shop"}) {
+    auto book = std::make_shared<Rulebook>();
+    book->rules = {
+        {{"client/ann", bucket, ""}, *replica::ParseRights("write")}};
+    Gate gate(&who, book, [](const std::string&) {});
+    CHECK(gate.Pass(MaintenanceRequest(AskCopies())).ok() ==
+          (bucket == kUndeleteBucket));
+    CHECK_FALSE(gate.Pass(MaintenanceRequest(AskCopies{0})).ok());
+    CHECK_FALSE(gate.Pass(MaintenanceRequest(TakeSnapshot())).ok());
+  }
+}
+
 TEST_CASE("Gate: a subscription takes both rights, for all of its keys") {
   const IdentityName who{"shop", Role::kEdge, "till"};
   auto book = std::make_shared<Rulebook>();

@@ -16,6 +16,7 @@
 #include "crdt/session.h"
 #include "crdt/text.h"
 #include "net/io/steady_now.h"
+#include "net/maintenance.h"
 #include "net/tls/session_owner.h"
 #include "replica/cluster/cluster_config.h"
 #include "replica/hash.h"
@@ -32,7 +33,6 @@
 namespace dovetail::cli {
 namespace {
 
-constexpr char kMarkerBucket[] = "dovetail:undelete";
 constexpr size_t kQueuedBytesMax = 2 << 20;
 // A part that arrived after its object had expired would stay forever.
 constexpr uint64_t kExpiryMarginMs = 5'000;
@@ -41,7 +41,7 @@ constexpr crdt::Timestamp kEarliestStamp{1, 0};
 constexpr absl::Duration kTakeoverPause = absl::Seconds(2);
 
 ObjectId MarkerOf(const ObjectId& object) {
-  return {kMarkerBucket,
+  return {net::kUndeleteBucket,
           backup::HexOf(replica::HashBytes(replica::IndexKey(object))),
           Type::kRegister};
 }
@@ -136,7 +136,7 @@ absl::Status Undeleter::Start(uint64_t backup_ms, const std::string& bucket,
 
   std::optional<ObjectId> after;
   const auto list = [&] {
-    return client_.List(kMarkerBucket, "", after, 1000, call_);
+    return client_.List(net::kUndeleteBucket, "", after, 1000, call_);
   };
   for (bool more = true; more;) {
     DOVETAIL_ASSIGN_OR_RETURN(const Listing page, Patiently(list(), list));
@@ -144,7 +144,8 @@ absl::Status Undeleter::Start(uint64_t backup_ms, const std::string& bucket,
     more = page.more && !page.objects.empty();
     if (more) after = page.objects.back();
   }
-  run_marker_ = {kMarkerBucket, absl::StrCat("run:", bucket), Type::kRegister};
+  run_marker_ = {net::kUndeleteBucket, absl::StrCat("run:", bucket),
+                 Type::kRegister};
   return BeginRun();
 }
 
@@ -344,7 +345,7 @@ absl::Status Undeleter::ResumeLargeObject() {
         " may be incomplete, because an undelete from another backup, or by "
         "another identity, was interrupted. Finish that one, or delete the "
         "object. To keep it as it is, run `dovetail delete ",
-        kMarkerBucket, " ", marker.key, " register`"));
+        net::kUndeleteBucket, " ", marker.key, " register`"));
   }
   resumed_ = {{crdt::ActorId{session}, counter}};
   marker_head_ = fields.str().substr(0, fields.str().rfind(' '));

@@ -4,9 +4,11 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <string>
 
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "crdt/check.h"
 #include "crdt/types/string_value.h"
 #include "net/maintenance.h"
@@ -58,31 +60,39 @@ absl::Status DropEventsAppliedAt(const console::MemberClient& node,
   return absl::OkStatus();
 }
 
-// Nullopt if that depends on a member that cannot be asked: it is down or runs
-// an earlier release, or the client is no admin.
-absl::StatusOr<std::optional<bool>> HasEventsOfBackup(
+// What the members have said about the events of a backup.
+struct MissingEvents {
+  bool any = true;  // that none of those who answered has
+  std::vector<std::string> down = {};
+  // Of the first member that is up but did not answer: it runs an earlier
+  // release, or its address does not work from here.
+  std::optional<std::string> no_answer = std::nullopt;
+};
+
+absl::StatusOr<MissingEvents> FindMissingEvents(
     const ClusterView& view, const std::vector<backup::Source>& sources,
     const backup::Coverage& coverage) {
   DOVETAIL_ASSIGN_OR_RETURN(const replica::ClusterConfig config,
                             replica::DecodeClusterConfig(view.config));
+  if (!config.ring) return absl::UnavailableError("the node has no ring");
   const uint32_t partitions = sources.front().origin.partitions;
-  // A client that is shown no features is no admin, and asking would only fill
-  // the audit log with denials.
-  const bool may_ask = !view.features.empty();
-  if (!config.ring || !may_ask) return std::optional<bool>();
-  if (config.ring->ring().partitions != partitions)
-    return std::optional<bool>(false);
-  DOVETAIL_ASSIGN_OR_RETURN(net::EventsByPartition missing,
+  MissingEvents missing;
+  if (config.ring->ring().partitions != partitions) return missing;
+  DOVETAIL_ASSIGN_OR_RETURN(net::EventsByPartition events,
                             EventsOfBackup(sources, coverage));
   ClientOptions connection;
   connection.name = "dovetail backup";
-  bool all_answered = true;
   for (const auto& node : console::ConnectToAll(view, connection)) {
-    if (!DropEventsAppliedAt(node, partitions, missing).ok())
-      all_answered = false;
+    if (!node.member.reachable) {
+      missing.down.push_back(node.member.name);
+      continue;
+    }
+    const absl::Status asked = DropEventsAppliedAt(node, partitions, events);
+    if (!asked.ok() && !missing.no_answer)
+      missing.no_answer = absl::StrCat(node.member.name, ": ", asked.message());
   }
-  if (!missing.empty() && !all_answered) return std::optional<bool>();
-  return std::optional<bool>(missing.empty());
+  missing.any = !events.empty();
+  return missing;
 }
 
 absl::Status StoreUndeleteMarks(Client& client,
@@ -121,23 +131,40 @@ absl::Status RecordUndelete(Client& client,
   if (view.provisional)
     return absl::UnavailableError(
         "the cluster's initial members have not all met yet");
-  DOVETAIL_ASSIGN_OR_RETURN(const std::optional<bool> has_events,
-                            HasEventsOfBackup(view, sources, coverage));
+  DOVETAIL_ASSIGN_OR_RETURN(const MissingEvents missing,
+                            FindMissingEvents(view, sources, coverage));
+  if (!missing.any) return absl::OkStatus();
   const backup::Source& source = sources.front();
   const auto& origin = source.settings.config.origin;
   const bool has_origins = origin.has_value() && view.origin.has_value();
   const bool is_own_history =
       has_origins ? replica::Overlap(origin->ids, view.origin->History())
                   : source.origin.cluster == view.cluster;
-  if (!has_events.has_value() && is_own_history) {
+  const replica::OriginIds marks =
+      has_origins
+          ? replica::UndeleteMarks(*origin, source.origin.time_ms, *view.origin)
+          : replica::OriginIds();
+  if (has_origins && std::ranges::includes(view.origin->restored, marks))
+    return absl::OkStatus();
+  // Refusing would rule out every undelete of a counter through a tunnel.
+  if (is_own_history && missing.no_answer) {
     notes << "dovetail: warning: cannot check whether the cluster has lost "
-             "writes of this backup, which needs an admin identity and all "
-             "members; if it has, do not restore the backup later, or the "
-             "undeleted increments will count twice"
+             "writes of this backup ("
+          << *missing.no_answer
+          << "); if it has, do not restore the backup later, or the undeleted "
+             "increments will count twice"
           << std::endl;
     return absl::OkStatus();
   }
-  if (has_events.value_or(false)) return absl::OkStatus();
+  // No mark would keep that member from bringing the original increments back.
+  if (is_own_history && !missing.down.empty()) {
+    return absl::UnavailableError(absl::StrCat(
+        "no member that is up has all writes of ", source.label,
+        ". If one that is down (", absl::StrJoin(missing.down, ", "),
+        ") has them, undeleted increments would count twice when it returns. "
+        "Start it, or remove it with `dovetail cluster remove`, and run the "
+        "command again"));
+  }
   if (!has_origins) {
     notes << "dovetail: warning: the backup or the cluster has no origin, so "
              "nothing will stop a later restore of this backup, or one of its "
@@ -145,10 +172,6 @@ absl::Status RecordUndelete(Client& client,
           << std::endl;
     return absl::OkStatus();
   }
-  const replica::OriginIds marks =
-      replica::UndeleteMarks(*origin, source.origin.time_ms, *view.origin);
-  if (std::ranges::includes(view.origin->restored, marks))
-    return absl::OkStatus();
   DOVETAIL_RETURN_IF_ERROR(StoreUndeleteMarks(client, marks));
   notes << "dovetail: note: this cluster has not seen all writes of "
         << source.label

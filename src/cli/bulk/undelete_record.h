@@ -17,8 +17,9 @@ namespace dovetail::cli {
 bool MayWriteIncrements(const crdt::Operation& exported);
 
 // Does nothing if the cluster has the backup's events, as after an accidental
-// delete. Errors: PermissionDenied unless the client is an admin; those of
-// ReadCopies and of the calls.
+// delete. Errors: Unavailable if only a member that is down may have them;
+// PermissionDenied unless the client is an admin; those of ReadCopies and of
+// the calls.
 absl::Status RecordUndelete(Client& client,
                             const std::vector<backup::Source>& sources,
                             const backup::Coverage& coverage,
