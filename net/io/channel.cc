@@ -25,8 +25,10 @@ struct Greeting : std::enable_shared_from_this<Greeting> {
       if (error) return;
       self->Finish(absl::DeadlineExceededError("TLS handshake timed out"));
     });
-    stream->Handshake([self = shared_from_this()](absl::Status how) {
-      self->Finish(std::move(how));
+    // Only the timer's wait owns this, so that a loop that is destroyed frees
+    // the stream, which holds this callback.
+    stream->Handshake([weak = weak_from_this()](const absl::Status& how) {
+      if (const auto self = weak.lock()) self->Finish(how);
     });
   }
 

@@ -3,6 +3,7 @@
 
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -258,6 +259,27 @@ TEST_CASE("TLS: a new key for each byte ends the connection") {
     heard = Hear(door.loop, door.inside[0]);
   }
   CHECK(heard == "TLS failed: too many key updates");
+}
+
+// The timer seemed to end every handshake, but a client that is closed destroys
+// its loop first. The stream and its callback then kept each other alive.
+TEST_CASE("TLS: a loop that ends during a handshake frees the connection") {
+  const Town town;
+  const auto held = std::make_shared<int>();
+  {
+    EventLoop loop;
+    std::optional<Socket> silent;
+    const auto listener =
+        Listener::Open(loop, {"127.0.0.1", 0},
+                       [&](Socket socket) { silent = std::move(socket); });
+    REQUIRE(listener.ok());
+    DialChannel(loop, (*listener)->endpoint(),
+                town.Issue(Role::kClient, "web")->context(),
+                {{Role::kNode}, {}}, absl::Hours(1),
+                [held](const absl::StatusOr<Channel>&) {});
+    RunUntil(loop, [&] { return silent && silent->available() > 0; });
+  }
+  CHECK(held.use_count() == 1);
 }
 
 }  // namespace
