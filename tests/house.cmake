@@ -22,6 +22,12 @@ if(TARGET dovetaild AND TARGET dovetail)
                    $<TARGET_FILE_DIR:dovetaild>)
   set_tests_properties("docs: README.md and the tour print what they say"
                        PROPERTIES TIMEOUT 600 LABELS process)
+  if(DOVETAIL_SANITIZE MATCHES address)
+    # Only whole programs show what leaks when they end.
+    add_dependencies(sanitized dovetaild dovetail)
+    set_property(TEST "docs: README.md and the tour print what they say"
+                 APPEND PROPERTY LABELS sanitized)
+  endif()
 endif()
 if(TARGET dovetail-scenario)
   add_test(NAME "docs: every example holds"
