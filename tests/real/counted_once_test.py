@@ -115,18 +115,24 @@ def undelete_after_a_delete(site):
         bulk.require_same(bulk.contents(site, machine), wanted, machine)
 
 
-def same_cluster_lost_them(site):
-    site.found("a")
+def lose_an_increment(site, flags=""):
+    """Only the backup keeps it. Returns the contents before the loss."""
     site.kill("a")
     shutil.copytree("a", "image")
-    site.start("a")
+    site.start("a", flags)
     site.soon("a", "counter add b stock 100")
     site.run("a", "backup create mon --to repo")
     wanted = bulk.contents(site, "a")
     site.kill("a")
     shutil.rmtree("a")
     shutil.copytree("image", "a")
-    site.start("a")
+    site.start("a", flags)
+    return wanted
+
+
+def same_cluster_lost_them(site):
+    site.found("a")
+    wanted = lose_an_increment(site)
     site.soon("a", STEPS["U"], "1 restored")
     take_step(site, "a", "R", wanted, True)
     site.run("a", "backup create tue --to repo")
@@ -138,23 +144,13 @@ def client_identity(site):
     secured.found(site, "a")
     client = secured.client(site, "web", "read,list,write,delete b",
                             "read,list,write,delete dovetail:undelete")
-    flags = "--identity prod-ca/a.pem"
     site.run("a", "counter add b deleted 5")
     site.run("a", "backup create sun --to repo")
     site.run("a", "bucket clear b --yes")
     said = site.run("a", f"{STEPS['U']} {client}", "1 restored")
     harness.require("twice" not in said, said)
 
-    site.kill("a")
-    shutil.copytree("a", "image")
-    site.start("a", flags)
-    site.soon("a", "counter add b stock 100")
-    site.run("a", "backup create mon --to repo")
-    wanted = bulk.contents(site, "a")
-    site.kill("a")
-    shutil.rmtree("a")
-    shutil.copytree("image", "a")
-    site.start("a", flags)
+    wanted = lose_an_increment(site, "--identity prod-ca/a.pem")
     site.soon("a", "counter read b deleted")
     done = site.attempt("a", f"{STEPS['U']} {client}")
     harness.require(done.returncode != 0 and "twice" in done.stdout,
@@ -174,6 +170,7 @@ def member_is_down(site):
     for machine in "ab":
         site.start(machine, site.members("abc"))
     site.soon("a", "set read b k --quorums strict")
+    bulk.await_unreachable(site, "a", "c")
     undelete = "backup undelete backups/c/mon b"
     said = site.attempt("a", undelete).stdout
     site.start("c", site.members("abc"))
