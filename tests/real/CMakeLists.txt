@@ -79,8 +79,8 @@ process_test("real: after an undelete, a restore or an edge counts nothing twice
 process_test("real: undelete, restore and a moved edge count once in any order"
              counted_once_test.py FULL every_order every_kind
              undelete_after_a_delete same_cluster_lost_them client_identity
-             member_is_down member_cannot_be_asked record_follows_the_data
-             newer_than_the_restore)
+             member_is_down member_is_out member_cannot_be_asked
+             record_follows_the_data newer_than_the_restore)
 process_test("real: undelete brings back every type and keeps newer values"
              undelete_test.py every_type redis_keys)
 process_test("real: a late write of a killed undelete changes nothing newer"

@@ -181,6 +181,30 @@ def member_is_down(site):
     site.run("a", read, "100")
 
 
+def member_is_out(site):
+    """It is no longer listed as a member, but can still return."""
+    site.found(*"abcd")
+    site.run("a", "cluster enable-votes")
+    site.settle("a")
+    site.kill(*"abd")
+    for key in bulk.keys(8):  # c owns only some of them
+        site.soon("c", f"string add b {key} 100 --w 1")
+    site.run("c", "backup create mon", "c/mon", 1)  # the others fail
+    site.kill("c")
+    for machine in "abd":
+        site.start(machine, site.members("abcd"))
+    site.soon("a", "cluster autopilot on --steady 1s --dead-after 2s "
+              "--disk-max 100")
+    harness.wait_until(
+        lambda: all(member["name"] != "c" for member
+                    in site.ask("a", "cluster status")[0]["members"]),
+        "c to be out")
+    site.settle("a")
+    done = site.attempt("a", "backup undelete backups/c/mon b --partial")
+    harness.require(done.returncode != 0 and "is down (c)" in done.stdout,
+                    done.stdout)
+
+
 def member_cannot_be_asked(site):
     """As through a tunnel, where the undelete must still work."""
     site.found("a")
@@ -255,4 +279,5 @@ if __name__ == "__main__":
                           undelete_after_a_delete, same_cluster_lost_them,
                           record_follows_the_data, newer_than_the_restore,
                           edge_without_increments, client_identity,
-                          member_is_down, member_cannot_be_asked))
+                          member_is_down, member_is_out,
+                          member_cannot_be_asked))

@@ -12,6 +12,7 @@
 #include "crdt/check.h"
 #include "crdt/types/string_value.h"
 #include "net/maintenance.h"
+#include "net/view_config.h"
 #include "replica/cluster/cluster_config.h"
 #include "replica/origin/undelete_marks.h"
 #include "replica/ownership/copies.h"
@@ -73,7 +74,7 @@ absl::StatusOr<MissingEvents> FindMissingEvents(
     const ClusterView& view, const std::vector<backup::Source>& sources,
     const backup::Coverage& coverage) {
   DOVETAIL_ASSIGN_OR_RETURN(const replica::ClusterConfig config,
-                            replica::DecodeClusterConfig(view.config));
+                            net::ConfigIn(view));
   if (!config.ring) return absl::UnavailableError("the node has no ring");
   const uint32_t partitions = sources.front().origin.partitions;
   MissingEvents missing;
@@ -90,6 +91,14 @@ absl::StatusOr<MissingEvents> FindMissingEvents(
     const absl::Status asked = DropEventsAppliedAt(node, partitions, events);
     if (!asked.ok() && !missing.no_answer)
       missing.no_answer = absl::StrCat(node.member.name, ": ", asked.message());
+  }
+  // The view omits a dead node that the autopilot has taken out of the ring,
+  // although it rejoins with its data when it returns.
+  if (const auto& voted = config.ring->voted()) {
+    for (const replica::RingMember& out : voted->out) {
+      if (std::ranges::count(missing.down, out.name) == 0)
+        missing.down.push_back(out.name);
+    }
   }
   missing.any = !events.empty();
   return missing;
@@ -162,7 +171,8 @@ absl::Status RecordUndelete(Client& client,
         "no member that is up has all writes of ", source.label,
         ". If one that is down (", absl::StrJoin(missing.down, ", "),
         ") has them, undeleted increments would count twice when it returns. "
-        "Start it, or remove it with `dovetail cluster remove`, and run the "
+        "Start it and let it rejoin, or remove it with `dovetail cluster "
+        "remove`, and run the "
         "command again"));
   }
   if (!has_origins) {
