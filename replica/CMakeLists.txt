@@ -139,6 +139,7 @@ set(only_for_nodes
   repair/summary_budget.cc
   repair/sync.cc
   repair/sync_lag.cc
+  repair/sync_nudge.cc
   requests/bucket_defaults.cc
   requests/decommission_guard.cc
   requests/deferred_acks.cc
@@ -168,6 +169,7 @@ set(only_for_nodes
   requests/sealer.cc
   requests/session_wait.cc
   requests/stuck_follows.cc
+  requests/token_wait.cc
   requests/unfolded_events.cc
   requests/upload_expiry.cc
   requests/write_coordinator.cc

@@ -9,9 +9,6 @@
 namespace dovetail::replica {
 namespace {
 
-// Between two nudges of a peer, at the least. What a nudge asks for is mostly
-// there within it, and a peer that is far behind sends the same chunk for each.
-constexpr absl::Duration kNudgePauseMin = absl::Milliseconds(10);
 // Before the same is streamed again, at the least: for a summary that was not
 // on its way yet when it was streamed.
 constexpr absl::Duration kStreamPauseMin = absl::Milliseconds(10);
@@ -89,38 +86,6 @@ void Sync::Start(NodeId peer) {
     if (!Concerns(peer, *partition)) continue;
     SendSummary(peer, partition->id(), /*answer=*/true, /*periodic=*/false);
   }
-}
-
-void Sync::Nudge(NodeId peer, PartitionId partition) {
-  if (Concerns(peer, core_.Get(partition))) PullFrom(peer, partition);
-}
-
-void Sync::PullFrom(NodeId peer, PartitionId partition) {
-  if (!core_.IsOwner(partition) && !Concerns(peer, core_.Get(partition)))
-    return;
-  if (!TakeNudge(peer, partition)) return;
-  const bool is_whole = core_.IsProbablyWhole(core_.identity.self, partition);
-  SendSummary(peer, partition, /*answer=*/true, /*periodic=*/false,
-              is_whole ? Fetch::kAlways : Fetch::kIfBestSource);
-}
-
-bool Sync::TakeNudge(NodeId peer, PartitionId partition) {
-  PeerState& state = peers_[{partition, peer}];
-  const absl::Duration now = core_.steady;
-  DOVETAIL_MARK_IF("sync: nudged a moment ago", now < state.next_nudge);
-  if (now < state.next_nudge &&
-      !DOVETAIL_MUTANT("sync: every nudge is an exchange")) {
-    return false;
-  }
-  // Nobody wanted one for as long again: whatever was in the way is over.
-  if (now >= state.next_nudge + state.nudge_pause) {
-    state.nudge_pause = kNudgePauseMin;
-  }
-  state.next_nudge = now + state.nudge_pause + core_.RoundTripTo(peer);
-  state.nudge_pause =
-      std::min(2 * state.nudge_pause,
-               std::max(kNudgePauseMin, core_.options.sync_period_min));
-  return true;
 }
 
 void Sync::SendSummary(NodeId peer, PartitionId id, bool answer, bool periodic,

@@ -92,6 +92,9 @@ class Sync final : public ShardPart {
   void Nudge(NodeId peer, PartitionId partition);
   // As Nudge; an owner also asks a stand-in for what it holds.
   void PullFrom(NodeId peer, PartitionId partition);
+  // As PullFrom, but at a fixed rate. Pulls that bring nothing, as for a forged
+  // token, would otherwise back off for longer than an honest write can wait.
+  void PullWithoutBackoff(NodeId peer, PartitionId partition);
 
   void OnSummary(NodeId from, PartitionId partition, const Summary& summary,
                  Now now);
@@ -186,6 +189,7 @@ class Sync final : public ShardPart {
     // Of nudges: none before that; the wait after the next one.
     absl::Duration next_nudge = -absl::InfiniteDuration();
     absl::Duration nudge_pause;
+    absl::Duration next_pull_without_backoff = -absl::InfiniteDuration();
     // What was streamed to it lately; not again before that, and so much later
     // if it is.
     crdt::EventSet streamed;
@@ -223,6 +227,10 @@ class Sync final : public ShardPart {
   void RoundWith(NodeId peer, Partition& partition, Now now);
   void LookAtLag(NodeId peer, const Partition& partition, Now now);
   void Answer(NodeId from, const Partition& partition, const Summary& summary);
+  // Between two nudges of a peer, at the least. What a nudge asks for is mostly
+  // there within it, and a peer that is far behind sends the same chunk for
+  // each.
+  static constexpr absl::Duration kNudgePauseMin = absl::Milliseconds(10);
   // Whether it is time for another nudge, which is then taken to be sent.
   bool TakeNudge(NodeId peer, PartitionId partition);
   // What a peer that has lost it from its log may be asked for by ranges.

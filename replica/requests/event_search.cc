@@ -10,17 +10,8 @@
 namespace dovetail::replica {
 namespace {
 
-// The write itself reports an edit that cannot be decoded.
 std::vector<crdt::Dot> DotsNamedBy(const crdt::Operation& operation) {
-  if (operation.verb == crdt::Verb::kEdit) {
-    const auto edit =
-        crdt::JsonEdit::Decode(operation.value).value_or(crdt::JsonEdit());
-    std::vector<crdt::Dot> dots = crdt::MissingParents(edit.entries);
-    std::ranges::copy_if(
-        edit.superseded, back_inserter(dots),
-        [](crdt::Dot dot) { return dot.actor != crdt::JsonEdit::kActor; });
-    return dots;
-  }
+  if (operation.verb == crdt::Verb::kEdit) return DotsNamedByEdit(operation);
   if (!operation.observed) return {};
   const auto document = operation.observed->leaves.find(crdt::Path());
   if (document == operation.observed->leaves.end()) return {};
@@ -31,12 +22,26 @@ std::vector<crdt::Dot> DotsNamedBy(const crdt::Operation& operation) {
 
 }  // namespace
 
+// The write itself reports an edit that cannot be decoded.
+std::vector<crdt::Dot> DotsNamedByEdit(const crdt::Operation& operation) {
+  const auto edit =
+      crdt::JsonEdit::Decode(operation.value).value_or(crdt::JsonEdit());
+  std::vector<crdt::Dot> dots = crdt::MissingParents(edit.entries);
+  std::ranges::copy_if(edit.superseded, back_inserter(dots), [](crdt::Dot dot) {
+    return dot.actor != crdt::JsonEdit::kActor;
+  });
+  return dots;
+}
+
+bool IsEventOf(const WriteRequest& write, crdt::Dot dot) {
+  return write.id && dot.actor == write.id->first.actor &&
+         dot >= write.id->first;
+}
+
 EventSearch SearchFor(const ShardCore& core, PartitionId partition,
                       const WriteRequest& write) {
   const auto is_missing = [&](crdt::Dot dot) {
-    const bool is_own = write.id && dot.actor == write.id->first.actor &&
-                        dot >= write.id->first;
-    return !is_own && !core.Get(partition).applied().Covers(dot);
+    return !IsEventOf(write, dot) && !core.Get(partition).applied().Covers(dot);
   };
   const auto needs_search = [&](const crdt::Operation& operation) {
     return operation.object.type == crdt::Type::kJson &&

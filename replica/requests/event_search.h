@@ -3,10 +3,17 @@
 #ifndef DOVETAIL_REPLICA_REQUESTS_EVENT_SEARCH_H_
 #define DOVETAIL_REPLICA_REQUESTS_EVENT_SEARCH_H_
 
+#include <vector>
+
 #include "replica/request.h"
 #include "replica/shard/shard_core.h"
 
 namespace dovetail::replica {
+
+// The entries that an edit replaces or is placed under.
+std::vector<crdt::Dot> DotsNamedByEdit(const crdt::Operation& operation);
+// Whether `write` itself may create that event.
+bool IsEventOf(const WriteRequest& write, crdt::Dot dot);
 
 EventSearch SearchFor(const ShardCore& core, PartitionId partition,
                       const WriteRequest& write);

@@ -285,10 +285,11 @@ bool RemovalWait::Hold(ClientRequest& request, PartitionId partition, Now now) {
   if (!checking && IsConditional(request))
     std::get<WriteRequest>(request.body).expiry.confirmed =
         core_.IsOwner(partition);
-  if (!checking && held_.empty()) return false;
+  const bool waits = checking || tokens_.IsNeeded(request, partition);
+  if (!waits && held_.empty()) return false;
   std::set<Queue> queues = QueuesOf(request);
   const bool is_queued = IsQueued(queues);
-  if (!checking && !is_queued) return false;
+  if (!waits && !is_queued) return false;
   const uint64_t sequence = next_sequence_++;
   for (const Queue& queue : queues) queues_[queue].insert(sequence);
   Held& held = held_[sequence];
@@ -307,8 +308,12 @@ bool RemovalWait::Hold(ClientRequest& request, PartitionId partition, Now now) {
   held.deferred = checking && is_queued && !held.needs_majority &&
                   !held.expired && held.queues.size() == 1 &&
                   held.queues.begin()->second.type == crdt::Type::kJson;
-  if (!checking || held.deferred) return true;
-  Read(sequence, held, now);
+  if (!waits || held.deferred) return true;
+  if (checking) {
+    Read(sequence, held, now);
+  } else {
+    runnable_.insert(sequence);
+  }
   Proceed(now);
   return true;
 }
@@ -387,12 +392,16 @@ void RemovalWait::OnRead(uint64_t sequence,
   DOVETAIL_MARK("removal: waits for what other replicas hold");
   // One request brings all that is missing in the partition.
   const auto at = catching_up_.emplace(partition, sequence).first;
-  if (at != catching_up_.lower_bound({partition, 0})) return;
+  if (at == catching_up_.lower_bound({partition, 0}))
+    PullFromAll(pull_, partition);
+}
+
+void RemovalWait::PullFromAll(const Pull& pull, PartitionId partition) const {
   std::vector<NodeId> sources = core_.OwnersAndBefore(partition);
   for (const NodeId node : core_.placement.StandIns(partition))
     sources.push_back(node);
   for (const NodeId node : sources) {
-    if (node != core_.identity.self && core_.IsUp(node)) pull_(node, partition);
+    if (node != core_.identity.self && core_.IsUp(node)) pull(node, partition);
   }
 }
 
@@ -421,9 +430,20 @@ void RemovalWait::Proceed(Now now) {
       return *queues_.at(it).begin() == sequence;
     });
     if (first && held.deferred) ReadOrShare(sequence, held, now);
-    if (first && !held.checking) CheckExpiryAgain(sequence, held, now);
-    if (first && !held.checking) Release(sequence, now);
+    if (!first || held.checking || WaitsForTokens(sequence, held, now))
+      continue;
+    CheckExpiryAgain(sequence, held, now);
+    if (!held.checking) Release(sequence, now);
   }
+}
+
+bool RemovalWait::WaitsForTokens(uint64_t sequence, Held& held, Now now) {
+  if (!std::exchange(held.tokens_checked, true)) {
+    // The rest is for its expiry check, and for the requests behind it.
+    const absl::Duration limit = (held.patience.deadline - now.steady) / 2;
+    tokens_.Start(sequence, held.request, held.partition, limit, now);
+  }
+  return tokens_.IsWaiting(sequence);
 }
 
 void RemovalWait::Release(uint64_t sequence, Now now) {
@@ -476,6 +496,8 @@ void RemovalWait::Release(uint64_t sequence, Now now) {
 }
 
 void RemovalWait::OnTimers(Now now) {
+  // First, so that no request reaches its deadline while `tokens_` has it.
+  runnable_.insert_range(tokens_.OnTimers(now));
   Proceed(now);
   while (const std::optional<uint64_t> sequence = alarms_.Take(now)) {
     Held& held = held_.at(*sequence);

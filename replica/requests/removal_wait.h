@@ -12,7 +12,8 @@
 //
 // A write that finds its object expired reads a majority in the same way, and
 // only then may delete it (expiry_check.h). One that a schema cannot be checked
-// for without a missing event reads all owners (event_search.h).
+// for without a missing event reads all owners (event_search.h). One whose
+// tokens may not fit into X waits for their events (token_wait.h).
 //
 // Later requests of the same client for the same objects queue behind it, or a
 // delete would remove what was pipelined after it. Queued edits of one document
@@ -20,6 +21,7 @@
 #ifndef DOVETAIL_REPLICA_REQUESTS_REMOVAL_WAIT_H_
 #define DOVETAIL_REPLICA_REQUESTS_REMOVAL_WAIT_H_
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
@@ -33,6 +35,7 @@
 #include "crdt/event_set.h"
 #include "replica/requests/alarms.h"
 #include "replica/requests/read_coordinator.h"
+#include "replica/requests/token_wait.h"
 #include "replica/shard/shard_core.h"
 #include "replica/shard/shard_part.h"
 
@@ -52,12 +55,14 @@ class RemovalWait final : public ShardPart {
 
   // The references must outlive it.
   RemovalWait(ShardCore& core, ReadCoordinator& reads, Execute execute,
-              Pull pull, Backlog backlog)
+              Pull pull, Pull pull_without_backoff, Backlog backlog)
       : core_(core),
         reads_(reads),
         execute_(std::move(execute)),
         pull_(std::move(pull)),
-        backlog_(std::move(backlog)) {}
+        backlog_(std::move(backlog)),
+        tokens_(core, std::bind_front(&RemovalWait::PullFromAll, this,
+                                      std::move(pull_without_backoff))) {}
 
   // Takes a read or write, to execute it later. False: it need not wait.
   bool Hold(ClientRequest& request, PartitionId partition, Now now);
@@ -67,8 +72,8 @@ class RemovalWait final : public ShardPart {
 
   void OnTimers(Now now) override;
   absl::Duration next_deadline() const override {
-    return reads_.removal_results().empty() ? alarms_.next()
-                                            : absl::ZeroDuration();
+    if (!reads_.removal_results().empty()) return absl::ZeroDuration();
+    return std::min(alarms_.next(), tokens_.next_deadline());
   }
   size_t in_flight() const override { return held_.size(); }
 
@@ -90,6 +95,7 @@ class RemovalWait final : public ShardPart {
     crdt::EventSet missing;
     bool deferred = false;  // it reads in its turn, unless another has for it
     uint64_t reads_for_until = 0;  // the requests before this sequence number
+    bool tokens_checked = false;
   };
   // The last read of a document for the requests of its queue.
   struct SharedRead {
@@ -116,6 +122,9 @@ class RemovalWait final : public ShardPart {
   void ReadOrShare(uint64_t sequence, Held& held, Now now);
   void OnRead(uint64_t sequence, absl::StatusOr<crdt::EventSet> missing,
               Now now);
+  void PullFromAll(const Pull& pull, PartitionId partition) const;
+  // Starts that wait on the first call.
+  bool WaitsForTokens(uint64_t sequence, Held& held, Now now);
   void Release(uint64_t sequence, Now now);
 
   ShardCore& core_;
@@ -123,6 +132,7 @@ class RemovalWait final : public ShardPart {
   const Execute execute_;
   const Pull pull_;
   const Backlog backlog_;
+  TokenWait tokens_;
   uint64_t next_sequence_ = 1;
   std::map<uint64_t, Held> held_;
   std::map<Queue, std::set<uint64_t>> queues_;

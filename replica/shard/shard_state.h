@@ -64,6 +64,7 @@ struct Shard::State {
                  }),
         removals(core, reads, std::bind_front(&State::Execute, this),
                  std::bind_front(&Sync::PullFrom, &sync),
+                 std::bind_front(&Sync::PullWithoutBackoff, &sync),
                  std::bind_front(&Sync::Backlog, &sync)),
         lists(core),
         forwards(core,

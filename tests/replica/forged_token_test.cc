@@ -8,6 +8,7 @@
 #include "crdt/path.h"
 #include "doctest/doctest.h"
 #include "replica/partition/token_shares.h"
+#include "replica/requests/token_wait.h"
 #include "replica/retry_after.h"
 #include "tests/replica/cluster.h"
 
@@ -82,6 +83,7 @@ TEST_CASE(
   REQUIRE(cluster.Write(0, WriteTo("v", "bob")).ok());
   DropAll(cluster);
   const Dot bob = FirstEvent(cluster.at(0));
+  cluster.Part(0, 1);  // or node 1 would catch up
   REQUIRE(cluster.Write(1, DeleteOf("own", {{kNobody, 1}, {kNobody, 2}})).ok());
   const auto third = DeleteOf("own", {{kNobody, 3}});
   REQUIRE(cluster.Write(1, third).ok());
@@ -97,15 +99,14 @@ TEST_CASE(
   // What is waited for already, and what is here, takes none.
   CHECK(cluster.Write(1, third).ok());
   DropAll(cluster);
+  cluster.Meet(0, 1);
   REQUIRE(cluster.Settle().has_value());
   CHECK(cluster.Show(1, Type::kRegister, "v") == "\"bob\"");
   CHECK(cluster.Write(1, DeleteOf("v", {bob})).ok());
   CHECK(cluster.Show(1, Type::kRegister, "v") == "absent");
 }
 
-// It is refused until the node has caught up; see docs/decisions.md.
-TEST_CASE("Forged token: it does not delay an honest one at a node that lags" *
-          doctest::should_fail()) {
+TEST_CASE("Forged token: it does not block an honest one at a node that lags") {
   ShardOptions options;
   options.superseded_dots_max = 1;
   Cluster cluster(2, 1, options);
@@ -113,7 +114,10 @@ TEST_CASE("Forged token: it does not delay an honest one at a node that lags" *
   DropAll(cluster);
   const Dot bob = FirstEvent(cluster.at(0));
   REQUIRE(cluster.Write(1, DeleteOf("own", {{kNobody, 1}})).ok());
-  CHECK(cluster.Write(1, DeleteOf("v", {bob})).ok());
+  const RequestId honest = cluster.Begin(1, {DeleteOf("v", {bob})});
+  cluster.DeliverAll();
+  cluster.Advance(absl::Milliseconds(10));
+  CHECK(cluster.TakeWritten(honest).ok());
 }
 
 TEST_CASE("Forged token: a megabyte of dots is refused, and leaves nothing") {
@@ -187,6 +191,8 @@ TEST_CASE("Forged token: one identity leaves room for the tokens of others") {
     WriteRequest write{{DeleteOf(absl::StrCat(next), {{kNobody, next}})}};
     write.author = author;
     const RequestId id = cluster.Submit(node, write, Cluster::W(3));
+    cluster.DeliverAll();
+    cluster.Advance(kTokenWaitMax);
     cluster.DeliverAll();
     return cluster.Take(id).value().body.status();
   };
