@@ -62,10 +62,8 @@ bool MayLackRoom(const ShardCore& core, const Partition& local, AuthorId author,
          shard_bytes * factor > core.options.superseded_shard_bytes_max;
 }
 
-bool CanCatchUp(const ShardCore& core, PartitionId partition) {
-  return core.IsOwner(partition) &&
-         core.Get(partition).state().May(Use::kHold) &&
-         std::ranges::any_of(core.OwnersAndBefore(partition),
+bool CanReachAnOwner(const ShardCore& core, PartitionId partition) {
+  return std::ranges::any_of(core.OwnersAndBefore(partition),
                              [&](NodeId node) { return core.IsUp(node); });
 }
 
@@ -76,12 +74,16 @@ std::vector<crdt::Dot> TokenWait::EventsToAwait(const ClientRequest& request,
   // X is usually empty, and then a write does not pay for this search.
   if (core_.superseded_bytes.total == 0) return {};
   const auto* const write = std::get_if<WriteRequest>(&request.body);
-  if (write == nullptr || !CanCatchUp(core_, partition)) return {};
+  if (write == nullptr || !core_.IsOwner(partition)) return {};
   const Partition& local = core_.Get(partition);
+  if (!local.state().May(Use::kHold)) return {};
   const bool is_retry = write->id && local.applied().Covers(write->id->first);
   if (is_retry) return {};
   AbsentEvents absent = AbsentEventsOf(*write, local);
-  if (!MayLackRoom(core_, local, write->author, absent)) return {};
+  if (absent.dots.empty() ||
+      !MayLackRoom(core_, local, write->author, absent) ||
+      !CanReachAnOwner(core_, partition))
+    return {};
   return std::move(absent.dots);
 }
 
