@@ -258,6 +258,12 @@ bool RemovalWait::IsQueued(const std::set<Queue>& queues) const {
       queues, [this](const Queue& it) { return queues_.contains(it); });
 }
 
+bool RemovalWait::IsFirst(uint64_t sequence, const Held& held) const {
+  return std::ranges::all_of(held.queues, [&](const Queue& it) {
+    return *queues_.at(it).begin() == sequence;
+  });
+}
+
 bool RemovalWait::Hold(ClientRequest& request, PartitionId partition, Now now) {
   if (absl::Status met = CheckMajority(request, partition); !met.ok()) {
     core_.Reply(request.id, std::move(met));
@@ -426,9 +432,7 @@ void RemovalWait::Proceed(Now now) {
   while (!runnable_.empty()) {
     const uint64_t sequence = runnable_.extract(runnable_.begin()).value();
     Held& held = held_.at(sequence);
-    const bool first = std::ranges::all_of(held.queues, [&](const Queue& it) {
-      return *queues_.at(it).begin() == sequence;
-    });
+    const bool first = IsFirst(sequence, held);
     if (first && held.deferred) ReadOrShare(sequence, held, now);
     if (!first || held.checking || WaitsForTokens(sequence, held, now))
       continue;
@@ -502,6 +506,9 @@ void RemovalWait::OnTimers(Now now) {
   while (const std::optional<uint64_t> sequence = alarms_.Take(now)) {
     Held& held = held_.at(*sequence);
     if (held.patience.deadline <= now.steady) {
+      // Out of turn, a write would be overwritten by the one before it.
+      held.behind |= std::holds_alternative<WriteRequest>(held.request.body) &&
+                     !IsFirst(*sequence, held);
       CheckExpiryAgain(*sequence, held, now);
       Release(*sequence, now);
     } else {

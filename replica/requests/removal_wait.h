@@ -16,7 +16,8 @@
 // tokens may not fit into X waits for their events (token_wait.h).
 //
 // Later requests of the same client for the same objects queue behind it, or a
-// delete would remove what was pipelined after it. Queued edits of one document
+// delete would remove what was pipelined after it. A write whose wait ends
+// before its turn fails without effect. Queued edits of one document
 // share a read, since each read holds a copy of the whole document.
 #ifndef DOVETAIL_REPLICA_REQUESTS_REMOVAL_WAIT_H_
 #define DOVETAIL_REPLICA_REQUESTS_REMOVAL_WAIT_H_
@@ -106,6 +107,7 @@ class RemovalWait final : public ShardPart {
 
   static std::set<Queue> QueuesOf(const ClientRequest& request);
   bool IsQueued(const std::set<Queue>& queues) const;
+  bool IsFirst(uint64_t sequence, const Held& held) const;
   void ChooseSearch(ClientRequest& request, PartitionId partition) const;
   bool NeedsRead(const ClientRequest& request, PartitionId partition) const;
   absl::Status CheckMajority(const ClientRequest& request,

@@ -129,6 +129,20 @@ TEST_CASE("Token wait: a pipelined write does not overtake it") {
   CHECK(it.cluster.Show(1, Type::kRegister, "r") == "\"c\"");
 }
 
+TEST_CASE("Token wait: a write with a shorter timeout does not overtake it") {
+  FilledByForger it(FilledByForger::FewDots());
+  const auto write = it.After(WriteTo("r", "a"), WriteTo("r", "b"));
+  RequestOptions hurried = Cluster::W(1);
+  hurried.timeout = absl::Milliseconds(20);
+  const RequestId first = it.cluster.Begin(1, {write});
+  const RequestId second = it.cluster.Begin(1, {WriteTo("r", "c")}, hurried);
+  it.Run(absl::Milliseconds(40), Fleet::Only<>(1));
+  const bool is_written = it.Await(second).body.ok();
+  it.Await(first);
+  CHECK(it.cluster.Show(1, Type::kRegister, "r") ==
+        (is_written ? "\"c\"" : "\"b\""));
+}
+
 TEST_CASE("Token wait: a forged token is refused soon, and delays no other") {
   FilledByForger it(FilledByForger::FewDots());
   const auto write = it.After(WriteTo("r", "a"), WriteTo("r", "b"));
