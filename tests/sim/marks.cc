@@ -50,6 +50,7 @@ constexpr MarkElsewhere kMarks[] = {
     {"cluster: a founder may have resigned", nullptr, nullptr},
     {"cluster: all founders would leave before they have met", nullptr,
      nullptr},
+    {"cluster: converges late because of round trips", nullptr, nullptr},
     {"conditions: an increment outlives its batch", nullptr, nullptr},
     {"edge: discards a write that waits for lost events", nullptr, nullptr},
     {"edge: recreates an expired object without a majority", nullptr, nullptr},

@@ -9,6 +9,7 @@
 #include "absl/status/status.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "crdt/hooks.h"
 #include "replica/measure/transfer_pace.h"
 #include "tests/sim/disks/disk_faults.h"
 #include "tests/sim/hooks.h"
@@ -170,7 +171,10 @@ class Simulation {
             autopilot.empty() && restores_.done() && checker_.Converged();
       }
     };
-    wait_until(deadline + TransferTimeUs() + RoundTripsUs());
+    const int64_t without_round_trips = deadline + TransferTimeUs();
+    wait_until(without_round_trips + RoundTripsUs());
+    DOVETAIL_MARK_IF("cluster: converges late because of round trips",
+                     converged && scheduler_.now_us() > without_round_trips);
     if (Going() && !converged && cluster_.AcceptLosses()) {
       wait_until(scheduler_.now_us() + ConvergeTimeUs());
     }
