@@ -14,6 +14,7 @@
 #include "crdt/siblings.h"
 #include "replica/partition/partition.h"
 #include "replica/partition/schema_guard.h"
+#include "replica/partition/superseded_size.h"
 #include "replica/retry_after.h"
 
 namespace dovetail::replica {
@@ -249,8 +250,8 @@ absl::Status Partition::CheckTokenRoom(
   }
   const crdt::Superseded& superseded = context().superseded();
   bool names_fold = false;
-  size_t dots = superseded.size();
-  size_t bytes = superseded.leaf_bytes();
+  SupersededSize after{superseded.size(), superseded.leaf_bytes(),
+                       known_.bytes_in_shard()};
   std::vector<TokenShares::Pair> added;
   for (const crdt::DeltaLeaf& leaf : delta.leaves) {
     std::string row_key;
@@ -261,9 +262,8 @@ absl::Status Partition::CheckTokenRoom(
         row_key = rows_.KeyOf(leaf.object).LeafKey(leaf.path);
       }
       if (superseded.Contains(row_key, dot)) return;
-      ++dots;
-      bytes += row_key.size();
-      if (bytes <= options_.superseded_bytes_max)
+      after.AddDot(row_key.size());
+      if (after.key_bytes <= options_.superseded_bytes_max)
         added.push_back({dot, row_key});
     };
     for (const auto& [dot, payload] : leaf.store.entries()) count(dot);
@@ -275,14 +275,9 @@ absl::Status Partition::CheckTokenRoom(
   if (names_fold)
     return absl::InvalidArgumentError(
         "the token references an event that cannot exist");
-  const size_t more = dots - superseded.size();
+  const size_t more = after.dots - superseded.size();
   if (more == 0) return absl::OkStatus();
-  const size_t in_shard = known_.bytes_in_shard() +
-                          (bytes - superseded.leaf_bytes()) +
-                          PartitionContext::kPairBytes * more;
-  if (dots <= options_.superseded_dots_max &&
-      bytes <= options_.superseded_bytes_max &&
-      in_shard <= options_.superseded_shard_bytes_max) {
+  if (after.Fits(options_)) {
     const TokenShares::Room left{
         {RoomFor(author, options_.superseded_dots_max, superseded.size()),
          RoomFor(author, options_.superseded_bytes_max,

@@ -7,6 +7,7 @@
 #include <variant>
 
 #include "crdt/hooks.h"
+#include "replica/partition/superseded_size.h"
 #include "replica/partition/token_shares.h"
 #include "replica/requests/event_search.h"
 
@@ -19,11 +20,13 @@ constexpr absl::Duration kTokenFirstPause = absl::Milliseconds(2);
 // The entries that a write would add to X, or more.
 struct AbsentEvents {
   std::vector<crdt::Dot> dots;
-  size_t key_bytes = 0;
+  SupersededSize size_after;
 };
 
-AbsentEvents AbsentEventsOf(const WriteRequest& write, const Partition& local) {
-  AbsentEvents absent;
+AbsentEvents AbsentEventsOf(const WriteRequest& write, const Partition& local,
+                            size_t bytes_in_shard) {
+  const crdt::Superseded& held = local.context().superseded();
+  AbsentEvents absent{{}, {held.size(), held.leaf_bytes(), bytes_in_shard}};
   const auto add = [&](const crdt::ObjectId& object, const crdt::Path& path,
                        const std::vector<crdt::Dot>& dots) {
     std::string row_key;
@@ -31,7 +34,7 @@ AbsentEvents AbsentEventsOf(const WriteRequest& write, const Partition& local) {
       if (IsEventOf(write, dot) || local.applied().Covers(dot)) continue;
       if (row_key.empty()) row_key = local.rows().KeyOf(object).LeafKey(path);
       absent.dots.push_back(dot);
-      absent.key_bytes += row_key.size();
+      absent.size_after.AddDot(row_key.size());
     }
   };
   for (const crdt::Operation& operation : write.operations) {
@@ -46,20 +49,12 @@ AbsentEvents AbsentEventsOf(const WriteRequest& write, const Partition& local) {
   return absent;
 }
 
-bool MayLackRoom(const ShardCore& core, const Partition& local, AuthorId author,
-                 const AbsentEvents& absent) {
+bool MayLackRoom(const ShardOptions& options, AuthorId author,
+                 const SupersededSize& size) {
   // End users have half of a limit, and an author has a share of what is left
   // of that. So a write can be refused once X is a tenth full.
-  const size_t factor =
-      author == AuthorId::kTrusted ? 1 : 2 * (kTokenShare + 1);
-  const crdt::Superseded& held = local.context().superseded();
-  const size_t dots = held.size() + absent.dots.size();
-  const size_t bytes = held.leaf_bytes() + absent.key_bytes;
-  const size_t shard_bytes = core.superseded_bytes.total + absent.key_bytes +
-                             TokenShares::kPairBytes * absent.dots.size();
-  return dots * factor > core.options.superseded_dots_max ||
-         bytes * factor > core.options.superseded_bytes_max ||
-         shard_bytes * factor > core.options.superseded_shard_bytes_max;
+  const size_t times = author == AuthorId::kTrusted ? 1 : 2 * (kTokenShare + 1);
+  return !size.Fits(options, times);
 }
 
 bool CanReachAnOwner(const ShardCore& core, PartitionId partition) {
@@ -79,9 +74,10 @@ std::vector<crdt::Dot> TokenWait::EventsToAwait(const ClientRequest& request,
   if (!local.state().May(Use::kHold)) return {};
   const bool is_retry = write->id && local.applied().Covers(write->id->first);
   if (is_retry) return {};
-  AbsentEvents absent = AbsentEventsOf(*write, local);
+  AbsentEvents absent =
+      AbsentEventsOf(*write, local, core_.superseded_bytes.total);
   if (absent.dots.empty() ||
-      !MayLackRoom(core_, local, write->author, absent) ||
+      !MayLackRoom(core_.options, write->author, absent.size_after) ||
       !CanReachAnOwner(core_, partition))
     return {};
   return std::move(absent.dots);
