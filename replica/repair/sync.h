@@ -92,9 +92,9 @@ class Sync final : public ShardPart {
   void Nudge(NodeId peer, PartitionId partition);
   // As Nudge; an owner also asks a stand-in for what it holds.
   void PullFrom(NodeId peer, PartitionId partition);
-  // As PullFrom, but at a fixed rate. Pulls that bring nothing, as for a forged
-  // token, would otherwise back off for longer than an honest write can wait.
-  void PullWithoutBackoff(NodeId peer, PartitionId partition);
+  // As PullFrom, for a request that waits. The backoff is capped, or pulls for
+  // a forged token would raise it beyond what an honest request can wait.
+  void PullForRequest(NodeId peer, PartitionId partition);
 
   void OnSummary(NodeId from, PartitionId partition, const Summary& summary,
                  Now now);
@@ -189,7 +189,7 @@ class Sync final : public ShardPart {
     // Of nudges: none before that; the wait after the next one.
     absl::Duration next_nudge = -absl::InfiniteDuration();
     absl::Duration nudge_pause;
-    absl::Duration next_pull_without_backoff = -absl::InfiniteDuration();
+    absl::Duration next_pull_for_request = -absl::InfiniteDuration();
     // What was streamed to it lately; not again before that, and so much later
     // if it is.
     crdt::EventSet streamed;

@@ -8,7 +8,7 @@ namespace dovetail::replica {
 namespace {
 
 // A write that waits for half a second gets several attempts.
-constexpr absl::Duration kPullPauseWithoutBackoff = absl::Milliseconds(100);
+constexpr absl::Duration kRequestPullPauseMax = absl::Milliseconds(100);
 
 }  // namespace
 
@@ -25,12 +25,10 @@ void Sync::PullFrom(NodeId peer, PartitionId partition) {
               is_whole ? Fetch::kAlways : Fetch::kIfBestSource);
 }
 
-void Sync::PullWithoutBackoff(NodeId peer, PartitionId partition) {
+void Sync::PullForRequest(NodeId peer, PartitionId partition) {
   PeerState& state = peers_[{partition, peer}];
-  if (core_.steady < state.next_pull_without_backoff) return;
-  state.next_pull_without_backoff =
-      core_.steady + kPullPauseWithoutBackoff + core_.RoundTripTo(peer);
-  state.next_nudge = std::min(state.next_nudge, core_.steady);
+  if (core_.steady >= state.next_pull_for_request)
+    state.next_nudge = std::min(state.next_nudge, core_.steady);
   PullFrom(peer, partition);
 }
 
@@ -46,7 +44,9 @@ bool Sync::TakeNudge(NodeId peer, PartitionId partition) {
   if (now >= state.next_nudge + state.nudge_pause) {
     state.nudge_pause = kNudgePauseMin;
   }
-  state.next_nudge = now + state.nudge_pause + core_.RoundTripTo(peer);
+  const absl::Duration answered = now + core_.RoundTripTo(peer);
+  state.next_nudge = answered + state.nudge_pause;
+  state.next_pull_for_request = answered + kRequestPullPauseMax;
   state.nudge_pause =
       std::min(2 * state.nudge_pause,
                std::max(kNudgePauseMin, core_.options.sync_period_min));

@@ -398,16 +398,15 @@ void RemovalWait::OnRead(uint64_t sequence,
   DOVETAIL_MARK("removal: waits for what other replicas hold");
   // One request brings all that is missing in the partition.
   const auto at = catching_up_.emplace(partition, sequence).first;
-  if (at == catching_up_.lower_bound({partition, 0}))
-    PullFromAll(pull_, partition);
+  if (at == catching_up_.lower_bound({partition, 0})) PullFromAll(partition);
 }
 
-void RemovalWait::PullFromAll(const Pull& pull, PartitionId partition) const {
+void RemovalWait::PullFromAll(PartitionId partition) const {
   std::vector<NodeId> sources = core_.OwnersAndBefore(partition);
   for (const NodeId node : core_.placement.StandIns(partition))
     sources.push_back(node);
   for (const NodeId node : sources) {
-    if (node != core_.identity.self && core_.IsUp(node)) pull(node, partition);
+    if (node != core_.identity.self && core_.IsUp(node)) pull_(node, partition);
   }
 }
 

@@ -56,14 +56,13 @@ class RemovalWait final : public ShardPart {
 
   // The references must outlive it.
   RemovalWait(ShardCore& core, ReadCoordinator& reads, Execute execute,
-              Pull pull, Pull pull_without_backoff, Backlog backlog)
+              Pull pull, Backlog backlog)
       : core_(core),
         reads_(reads),
         execute_(std::move(execute)),
         pull_(std::move(pull)),
         backlog_(std::move(backlog)),
-        tokens_(core, std::bind_front(&RemovalWait::PullFromAll, this,
-                                      std::move(pull_without_backoff))) {}
+        tokens_(core, std::bind_front(&RemovalWait::PullFromAll, this)) {}
 
   // Takes a read or write, to execute it later. False: it need not wait.
   bool Hold(ClientRequest& request, PartitionId partition, Now now);
@@ -124,7 +123,7 @@ class RemovalWait final : public ShardPart {
   void ReadOrShare(uint64_t sequence, Held& held, Now now);
   void OnRead(uint64_t sequence, absl::StatusOr<crdt::EventSet> missing,
               Now now);
-  void PullFromAll(const Pull& pull, PartitionId partition) const;
+  void PullFromAll(PartitionId partition) const;
   // Starts that wait on the first call.
   bool WaitsForTokens(uint64_t sequence, Held& held, Now now);
   void Release(uint64_t sequence, Now now);

@@ -59,12 +59,9 @@ struct Shard::State {
               sync.PullFrom(peer, partition);
             }),
         sessions(core, std::bind_front(&State::StartWrite, this),
-                 [this](NodeId peer, PartitionId partition) {
-                   sync.PullFrom(peer, partition);
-                 }),
+                 std::bind_front(&Sync::PullForRequest, &sync)),
         removals(core, reads, std::bind_front(&State::Execute, this),
-                 std::bind_front(&Sync::PullFrom, &sync),
-                 std::bind_front(&Sync::PullWithoutBackoff, &sync),
+                 std::bind_front(&Sync::PullForRequest, &sync),
                  std::bind_front(&Sync::Backlog, &sync)),
         lists(core),
         forwards(core,
@@ -102,10 +99,7 @@ struct Shard::State {
                 [this](NodeId peer, PartitionId partition) {
                   sync.PullFrom(peer, partition);
                 }),
-        commands(core, writes,
-                 [this](NodeId peer, PartitionId partition) {
-                   sync.PullFrom(peer, partition);
-                 }),
+        commands(core, writes, std::bind_front(&Sync::PullForRequest, &sync)),
         conditions({core, commands.homes(), writes,
                     std::bind_front(&State::ApplyDecided, this)},
                    forwards, std::bind_front(&State::CatchUp, this)),

@@ -119,6 +119,40 @@ TEST_CASE("Token wait: a forger who keeps going does not use up the pulls") {
   }
 }
 
+TEST_CASE("Token wait: a forger does not delay the other kinds of wait") {
+  FilledByForger it(FilledByForger::FewDots());
+  bool in_session = false;
+  SUBCASE("a removal without a token") {}
+  SUBCASE("a write in a session") { in_session = true; }
+  const crdt::ActorId nobody = crdt::MakeActorId(crdt::ActorKind::kNode, 47);
+  SessionToken forged;
+  forged.partitions = 1;
+  forged.events.Insert(crdt::Dot{nobody, 1});
+  for (int round = 0; round < 10; ++round) {
+    CAPTURE(round);
+    RequestOptions patient = Cluster::W(1);
+    patient.timeout = absl::Seconds(5);
+    it.cluster.Submit(1, WriteRequest{{WriteTo("x", "x")}, {}, forged},
+                      patient);
+    it.Run(absl::Milliseconds(3000 + 70 * round));
+    const ClientReply seen = it.Await(it.cluster.Submit(
+        0, WriteRequest{{AddTo("s", {"a"})}, {}, SessionToken{}},
+        Cluster::W(1)));
+    it.cluster.network().clear();
+    WriteRequest removal{{RemoveFrom("s", {"a"})}};
+    RequestOptions options = Cluster::W(1);
+    if (in_session) {
+      removal.session = std::get<WriteReply>(seen.body.value()).session;
+    } else {
+      options.read = Cluster::R(3).read;
+    }
+    const absl::Duration began = it.cluster.now().steady;
+    CHECK(it.Await(it.cluster.Submit(1, removal, options)).body.ok());
+    CHECK(it.cluster.now().steady - began < absl::Milliseconds(200));
+    CHECK(it.cluster.Show(1, Type::kSet, "s") == "{}");
+  }
+}
+
 TEST_CASE("Token wait: a pipelined write does not overtake it") {
   FilledByForger it(FilledByForger::FewDots());
   const auto write = it.After(WriteTo("r", "a"), WriteTo("r", "b"));
