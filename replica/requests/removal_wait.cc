@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <optional>
+#include <string>
 #include <variant>
 #include <vector>
 
@@ -451,6 +452,7 @@ bool RemovalWait::WaitsForTokens(uint64_t sequence, Held& held, Now now) {
 
 void RemovalWait::Release(uint64_t sequence, Now now) {
   Held held = std::move(held_.extract(sequence).mapped());
+  const bool is_its_turn = IsFirst(sequence, held);
   alarms_.Clear(sequence, held.patience);
   catching_up_.erase({held.partition, sequence});
   for (const Queue& queue : held.queues) {
@@ -474,16 +476,22 @@ void RemovalWait::Release(uint64_t sequence, Now now) {
             "a majority of the replicas of partition ", Index(held.partition),
             " did not respond in time; nothing was written")));
   }
+  const auto refuse = [&](const std::string& message) {
+    core_.Reply(held.request.id, WithRetryAfter(absl::UnavailableError(message),
+                                                kRemovalReadAgainAfter));
+  };
   // After a change of the ring, this node may have dropped its copy.
   if (held.behind || held.deferred || !core_.IsOwner(held.partition)) {
-    return core_.Reply(
-        held.request.id,
-        WithRetryAfter(absl::UnavailableError(absl::StrCat(
-                           core_.placement.NameOf(core_.identity.self),
-                           " is behind other replicas of partition ",
-                           Index(held.partition),
-                           "; nothing was written, try another node")),
-                       kRemovalReadAgainAfter));
+    return refuse(absl::StrCat(core_.placement.NameOf(core_.identity.self),
+                               " is behind other replicas of partition ",
+                               Index(held.partition),
+                               "; nothing was written, try another node"));
+  }
+  // The earlier request would overwrite it. A read loses nothing, so it runs.
+  if (!is_its_turn && std::holds_alternative<WriteRequest>(held.request.body)) {
+    return refuse(
+        "timed out behind an earlier request of this connection for the same "
+        "object; nothing was written");
   }
   held.request.options.timeout = held.deadline - now.steady;
   if (auto* const write = std::get_if<WriteRequest>(&held.request.body)) {
@@ -505,9 +513,6 @@ void RemovalWait::OnTimers(Now now) {
   while (const std::optional<uint64_t> sequence = alarms_.Take(now)) {
     Held& held = held_.at(*sequence);
     if (held.patience.deadline <= now.steady) {
-      // Out of turn, a write would be overwritten by the one before it.
-      held.behind |= std::holds_alternative<WriteRequest>(held.request.body) &&
-                     !IsFirst(*sequence, held);
       CheckExpiryAgain(*sequence, held, now);
       Release(*sequence, now);
     } else {

@@ -17,8 +17,8 @@
 //
 // Later requests of the same client for the same objects queue behind it, or a
 // delete would remove what was pipelined after it. A write whose wait ends
-// before its turn fails without effect. Queued edits of one document
-// share a read, since each read holds a copy of the whole document.
+// before its turn fails without effect. Queued edits of one document share a
+// read, since each read holds a copy of the whole document.
 #ifndef DOVETAIL_REPLICA_REQUESTS_REMOVAL_WAIT_H_
 #define DOVETAIL_REPLICA_REQUESTS_REMOVAL_WAIT_H_
 

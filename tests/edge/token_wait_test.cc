@@ -171,10 +171,26 @@ TEST_CASE("Token wait: a write with a shorter timeout does not overtake it") {
   const RequestId first = it.cluster.Begin(1, {write});
   const RequestId second = it.cluster.Begin(1, {WriteTo("r", "c")}, hurried);
   it.Run(absl::Milliseconds(40), Fleet::Only<>(1));
-  const bool is_written = it.Await(second).body.ok();
-  it.Await(first);
-  CHECK(it.cluster.Show(1, Type::kRegister, "r") ==
-        (is_written ? "\"c\"" : "\"b\""));
+  const absl::Status refused = it.Await(second).body.status();
+  CHECK(absl::IsUnavailable(refused));
+  CHECK(absl::StrContains(refused.message(), "behind an earlier request"));
+  CHECK(it.Await(first).body.ok());
+  CHECK(it.cluster.Show(1, Type::kRegister, "r") == "\"b\"");
+}
+
+TEST_CASE("Token wait: a read with a shorter timeout is answered in time") {
+  FilledByForger it(FilledByForger::FewDots());
+  const auto write = it.After(WriteTo("r", "a"), WriteTo("r", "b"));
+  RequestOptions hurried = Cluster::R(1);
+  hurried.timeout = absl::Milliseconds(20);
+  const RequestId first = it.cluster.Begin(1, {write});
+  const RequestId read =
+      it.cluster.BeginRead(1, Fleet::Whole(Type::kRegister, "r"), hurried);
+  it.Run(hurried.timeout, Fleet::Only<>(1));
+  const auto reply = it.cluster.Take(read);
+  REQUIRE(reply.has_value());
+  CHECK(reply->body.ok());
+  CHECK(it.Await(first).body.ok());
 }
 
 TEST_CASE("Token wait: a forged token is refused soon, and delays no other") {
