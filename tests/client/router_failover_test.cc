@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "replica/retry_after.h"
 #include "tests/client/fake_cluster.h"
 
 namespace dovetail {
@@ -129,6 +130,31 @@ TEST_CASE("Failover: a retry does not overtake a later write to its key") {
   CHECK(earlier.get().status().message() == kNoQuorum);
   CHECK(other.get().ok());
   CHECK(later.get().ok());
+}
+
+TEST_CASE("Failover: a write that a lagging node refuses undoes no later one") {
+  for (const bool route : {false, true}) {
+    for (const bool is_refused_first : {false, true}) {
+      INFO("route ", route, ", refused first ", is_refused_first);
+      FakeCluster cluster(RingInRegions("a"));
+      FakeNode& node = cluster.node(1);
+      const auto db = Open({cluster.address(1)}, Patient(route));
+      node.Refuse(2, replica::WithRetryAfter(absl::UnavailableError("behind"),
+                                             absl::Seconds(1)));
+      if (!is_refused_first) node.Hold();
+      auto earlier = Start(*db, AddOne("k"));
+      auto other = Start(*db, AddOne("other"));
+      if (is_refused_first) REQUIRE(Start(*db, ReadCounter("k")).get().ok());
+      auto later = Start(*db, AddOne("k"));
+      node.Release();
+      CHECK(later.get().ok());
+      const absl::Status refused = earlier.get().status();
+      CHECK(refused.message() == "behind");
+      CHECK_FALSE(net::MayHaveTakenEffect(refused));
+      CHECK(other.get().ok());
+      CHECK(db->bucket("b").counter("k").Read()->value == 1);
+    }
+  }
 }
 
 // The first owner of `key` has refused a write and serves again. The retry is
