@@ -55,9 +55,7 @@ struct Shard::State {
             [this](NodeId peer, PartitionId partition) {
               sync.Nudge(peer, partition);
             },
-            [this](NodeId peer, PartitionId partition) {
-              sync.PullFrom(peer, partition);
-            }),
+            std::bind_front(&Sync::PullForRequest, &sync)),
         sessions(core, std::bind_front(&State::StartWrite, this),
                  std::bind_front(&Sync::PullForRequest, &sync)),
         removals(core, reads, std::bind_front(&State::Execute, this),
