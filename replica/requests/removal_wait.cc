@@ -480,18 +480,18 @@ void RemovalWait::Release(uint64_t sequence, Now now) {
     core_.Reply(held.request.id, WithRetryAfter(absl::UnavailableError(message),
                                                 kRemovalReadAgainAfter));
   };
+  // The earlier request would overwrite it. A read loses nothing, so it runs.
+  if (!is_its_turn && std::holds_alternative<WriteRequest>(held.request.body)) {
+    return refuse(
+        "timed out behind an earlier request of this client for the same "
+        "object; nothing was written");
+  }
   // After a change of the ring, this node may have dropped its copy.
   if (held.behind || held.deferred || !core_.IsOwner(held.partition)) {
     return refuse(absl::StrCat(core_.placement.NameOf(core_.identity.self),
                                " is behind other replicas of partition ",
                                Index(held.partition),
                                "; nothing was written, try another node"));
-  }
-  // The earlier request would overwrite it. A read loses nothing, so it runs.
-  if (!is_its_turn && std::holds_alternative<WriteRequest>(held.request.body)) {
-    return refuse(
-        "timed out behind an earlier request of this connection for the same "
-        "object; nothing was written");
   }
   held.request.options.timeout = held.deadline - now.steady;
   if (auto* const write = std::get_if<WriteRequest>(&held.request.body)) {

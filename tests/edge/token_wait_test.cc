@@ -178,6 +178,18 @@ TEST_CASE("Token wait: a write with a shorter timeout does not overtake it") {
   CHECK(it.cluster.Show(1, Type::kRegister, "r") == "\"b\"");
 }
 
+TEST_CASE("Token wait: an edit that times out in the queue is told so") {
+  FilledByForger it(FilledByForger::FewDots());
+  const auto edit = it.After(PutJson(R"({"n":1})"), JsonStep("set", "/n", "2"));
+  RequestOptions hurried = Cluster::R(2);
+  hurried.timeout = absl::Milliseconds(20);
+  it.cluster.Begin(1, {edit});
+  const RequestId second =
+      it.cluster.Begin(1, {JsonStep("set", "/n", "3")}, hurried);
+  const ClientReply reply = it.Await(second, Fleet::Only<>(1));
+  CHECK(absl::StrContains(reply.body.status().message(), "behind an earlier"));
+}
+
 TEST_CASE("Token wait: a read with a shorter timeout is answered in time") {
   FilledByForger it(FilledByForger::FewDots());
   const auto write = it.After(WriteTo("r", "a"), WriteTo("r", "b"));
