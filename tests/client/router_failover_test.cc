@@ -132,28 +132,22 @@ TEST_CASE("Failover: a retry does not overtake a later write to its key") {
   CHECK(later.get().ok());
 }
 
-TEST_CASE("Failover: a write that a lagging node refuses undoes no later one") {
+// A node that has just restarted refuses writes until it has met its peers.
+TEST_CASE("Failover: a refusal with a delay is retried on a busy key too") {
   for (const bool route : {false, true}) {
-    for (const bool is_refused_first : {false, true}) {
-      INFO("route ", route, ", refused first ", is_refused_first);
-      FakeCluster cluster(RingInRegions("a"));
-      FakeNode& node = cluster.node(1);
-      const auto db = Open({cluster.address(1)}, Patient(route));
-      node.Refuse(2, replica::WithRetryAfter(absl::UnavailableError("behind"),
-                                             absl::Seconds(1)));
-      if (!is_refused_first) node.Hold();
-      auto earlier = Start(*db, AddOne("k"));
-      auto other = Start(*db, AddOne("other"));
-      if (is_refused_first) REQUIRE(Start(*db, ReadCounter("k")).get().ok());
-      auto later = Start(*db, AddOne("k"));
-      node.Release();
-      CHECK(later.get().ok());
-      const absl::Status refused = earlier.get().status();
-      CHECK(refused.message() == "behind");
-      CHECK_FALSE(net::MayHaveTakenEffect(refused));
-      CHECK(other.get().ok());
-      CHECK(db->bucket("b").counter("k").Read()->value == 1);
-    }
+    INFO("route ", route);
+    FakeCluster cluster(RingInRegions("a"));
+    FakeNode& node = cluster.node(1);
+    const auto db = Open({cluster.address(1)}, Patient(route));
+    node.Refuse(1, replica::WithRetryAfter(absl::UnavailableError(kNoQuorum),
+                                           absl::Milliseconds(20)));
+    node.Hold();
+    auto refused = Start(*db, AddOne("k"));
+    auto accepted = Start(*db, AddOne("k"));
+    node.Release();
+    CHECK(refused.get().ok());
+    CHECK(accepted.get().ok());
+    CHECK(db->bucket("b").counter("k").Read()->value == 2);
   }
 }
 

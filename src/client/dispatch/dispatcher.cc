@@ -423,7 +423,7 @@ void Dispatcher::OnAnswer(Link& link, uint64_t id,
                      results->size(), " results")));
   }
   Pump();  // the node works while the callbacks run
-  std::vector<Refused> refused;
+  std::vector<Pending> refused;
   absl::Duration rest;
   for (size_t i = 0; i < operations.size(); ++i) {
     Result result =
@@ -431,7 +431,7 @@ void Dispatcher::OnAnswer(Link& link, uint64_t id,
     if (net::IsDeferredRead(result.status())) {
       queue_.push_back(std::move(operations[i]));
     } else if (IsToRest(operations[i], result, rest)) {
-      refused.push_back({std::move(operations[i]), result.status()});
+      refused.push_back(std::move(operations[i]));
     } else if (events_.unavailable &&
                IsUnavailableWithoutEffect(result.status())) {
       events_.unavailable(std::move(operations[i]), link.id, result.status());
@@ -471,27 +471,17 @@ bool Dispatcher::IsToRest(const Pending& pending, const Result& result,
 
 // With a random part on top, or all who were refused together come back
 // together.
-void Dispatcher::Rest(std::vector<Refused> operations, absl::Duration rest) {
-  for (Refused& each : operations) ++each.pending.refused;
+void Dispatcher::Rest(std::vector<Pending> operations, absl::Duration rest) {
+  for (Pending& pending : operations) ++pending.refused;
   const double part = std::uniform_real_distribution<double>(1.0, 1.5)(random_);
   const uint64_t id = next_id_++;
   resting_.emplace(id, std::move(operations));
   After(rest * part, [this, id] {
     auto rested = resting_.extract(id);
     if (rested.empty()) return;
-    for (Refused& each : rested.mapped()) Resend(std::move(each));
+    for (Pending& pending : rested.mapped()) Add(std::move(pending));
     Pump();
   });
-}
-
-void Dispatcher::Resend(Refused refused) {
-  Pending& pending = refused.pending;
-  // An exactly-once write names what it replaces, so it undoes no later one.
-  const bool could_undo = session_secret_.empty() && pending.order != nullptr &&
-                          !pending.order->IsLatest();
-  if (could_undo && absl::IsUnavailable(refused.why))
-    return pending.done(std::move(refused.why));
-  Add(std::move(pending));
 }
 
 // --- Deadlines -------------------------------------------------------------
@@ -573,7 +563,7 @@ void Dispatcher::Shutdown() {
     for (auto& [id, lookup] : link->asked) lookup.fail(closed);
   }
   for (auto& [id, resting] : std::exchange(resting_, {})) {
-    for (Refused& each : resting) each.pending.done(closed);
+    for (Pending& pending : resting) pending.done(closed);
   }
   for (Pending& pending : std::exchange(queue_, {})) pending.done(closed);
   for (Lookup& lookup : std::exchange(lookups_, {})) lookup.fail(closed);

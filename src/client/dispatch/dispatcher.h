@@ -15,7 +15,6 @@
 //    owes arrives by the old connection, as the stopping node sees to.
 //  - What an overloaded node has refused, with a hint, is sent again after that
 //    time and a random part of half of it, overload_retries times at the most.
-//    So is what a lagging node has refused, unless it could undo a later write.
 //  - Nothing waits longer than its deadline, except that a read gets one more
 //    second at the next node if the first stayed silent.
 #ifndef DOVETAIL_SRC_CLIENT_DISPATCH_DISPATCHER_H_
@@ -55,7 +54,7 @@ struct Pending {
   // Connections that were lost with it, and nodes that were stopping.
   uint32_t sent = 0;
   uint32_t refused = 0;  // times, for overload
-  // Of a write that a router has placed.
+  // Of a write that may fail over.
   std::unique_ptr<WriteOrder::Ticket> order = nullptr;
   // The node at which it was unavailable, once it has failed over.
   std::optional<replica::NodeId> failed_at = std::nullopt;
@@ -174,10 +173,6 @@ class Dispatcher {
     std::vector<Pending> operations;
     absl::Duration overdue;  // when the connection is taken for dead
   };
-  struct Refused {
-    Pending pending;
-    absl::Status why;
-  };
   // A connection, and what is unanswered on it.
   struct Link {
     bool idle() const { return calls.empty() && asked.empty(); }
@@ -206,12 +201,11 @@ class Dispatcher {
                 absl::StatusOr<std::vector<Result>> results);
   // Whether the lookup goes to another node.
   bool OnLookupAnswer(Link& link, uint64_t id, const absl::Status& status);
-  // Whether `result` is no answer yet: a refusal with a hint, after which
+  // Whether `result` is no answer yet: a refusal for overload, after which
   // `pending` is to be sent again. Then `rest` is at least the hint.
   bool IsToRest(const Pending& pending, const Result& result,
                 absl::Duration& rest) const;
-  void Rest(std::vector<Refused> operations, absl::Duration rest);
-  void Resend(Refused refused);
+  void Rest(std::vector<Pending> operations, absl::Duration rest);
   // Has what a stopping node refused done by the next one; what has been
   // refused too often is failed.
   void PutBack(std::vector<Pending> operations, const absl::Status& why);
@@ -265,8 +259,8 @@ class Dispatcher {
   size_t put_back_ = 0;  // of the queue's first, so that they keep their order
   std::deque<Lookup> lookups_;
   uint64_t next_id_ = 0;
-  // Refused with a hint, until their time has come.
-  std::map<uint64_t, std::vector<Refused>> resting_;
+  // Refused by an overloaded node, until their time has come.
+  std::map<uint64_t, std::vector<Pending>> resting_;
   absl::Duration last_call_ = -absl::InfiniteDuration();
   bool gathering_ = false;  // a Pump() is scheduled
   bool timer_armed_ = false;

@@ -109,7 +109,7 @@ void Router::Add(Pending pending) {
 void Router::Place(Pending pending) {
   if (failover_) failover_->NoteRequest(pending.options.here, IsLocal(pending));
   if (MayMove(pending)) return held_reads_.push_back(std::move(pending));
-  if (pending.order == nullptr && IsMutation(pending.operation)) {
+  if (failover_ && pending.order == nullptr && IsMutation(pending.operation)) {
     pending.order =
         order_.Add(std::get<replica::WriteRequest>(pending.operation));
     // A write must not overtake a read of its key.
