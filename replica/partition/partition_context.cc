@@ -77,7 +77,8 @@ void PartitionContext::EventsHaveCome(const crdt::DotRun& events) {
 
 void PartitionContext::Count() {
   const crdt::Superseded& superseded = context_.superseded;
-  const size_t now = superseded.leaf_bytes() + kPairBytes * superseded.size();
+  const size_t now =
+      TokenShares::MemoryOf(superseded.size(), superseded.leaf_bytes());
   bytes_.total += now - counted_;
   counted_ = now;
 }

@@ -54,8 +54,6 @@ class PartitionContext {
   crdt::EventSet Early() const;
   // All events that these stand for are in E (replica/causality/seal.h).
   const crdt::EventSet& seals() const { return seals_; }
-  // What a pair of X takes beside the name of its leaf.
-  static constexpr size_t kPairBytes = TokenShares::kPairBytes;
   size_t bytes_in_shard() const { return bytes_.total; }
   TokenShares& token_shares() { return bytes_.shares; }
   // How often E has changed by more than the events of one delta.

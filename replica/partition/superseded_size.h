@@ -19,7 +19,7 @@ struct SupersededSize {
   void AddDot(size_t row_key_bytes) {
     ++dots;
     key_bytes += row_key_bytes;
-    shard_bytes += row_key_bytes + TokenShares::kPairBytes;
+    shard_bytes += TokenShares::MemoryOf(1, row_key_bytes);
   }
   // Whether `times` this size is within the limits.
   bool Fits(const ShardOptions& options, size_t times = 1) const {

@@ -16,7 +16,7 @@ bool TokenShares::TryCharge(AuthorId author, PartitionId partition,
     Size& here = account.partitions[partition];
     ++here.pairs;
     here.key_bytes += pair.row_key.size();
-    account.bytes += kPairBytes + pair.row_key.size();
+    account.bytes += MemoryOf(1, pair.row_key.size());
     if (here.pairs * kTokenShare > left.partition.pairs ||
         here.key_bytes * kTokenShare > left.partition.key_bytes ||
         account.bytes * kTokenShare > left.shard_bytes) {
@@ -46,7 +46,7 @@ TokenShares::Charges::iterator TokenShares::Refund(Charges::iterator charge) {
   Account& account = accounts_.at(charge->second);
   Size& here = account.partitions.at(partition);
   here.key_bytes -= row_key.size();
-  account.bytes -= kPairBytes + row_key.size();
+  account.bytes -= MemoryOf(1, row_key.size());
   if (--here.pairs == 0) account.partitions.erase(partition);
   if (account.bytes == 0) accounts_.erase(charge->second);
   return charges_.erase(charge);

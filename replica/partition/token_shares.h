@@ -37,8 +37,11 @@ class TokenShares {
     Size partition;
     size_t shard_bytes = 0;
   };
-  // The memory of a pair, without its row key.
-  static constexpr size_t kPairBytes = 150;
+  // The memory that pairs take, by their number and the size of their row keys.
+  static constexpr size_t MemoryOf(size_t pairs, size_t key_bytes) {
+    constexpr size_t kPairBytes = 150;
+    return pairs * kPairBytes + key_bytes;
+  }
 
   // Charges `pairs` to `author`, or returns false if they exceed its share.
   bool TryCharge(AuthorId author, PartitionId partition,
