@@ -60,6 +60,12 @@ bool IsConditional(const ClientRequest& request) {
   return write != nullptr && crdt::HasConditions(write->operations);
 }
 
+// A write with an id acts only on what it carries, whenever it arrives.
+bool IsOrderSensitive(const ClientRequest& request) {
+  const auto* const write = std::get_if<WriteRequest>(&request.body);
+  return write != nullptr && !write->id;
+}
+
 // A node applies an offline edit even if its target is gone, and then undoes
 // its TTL. A node that has missed the removal would leave the TTL to delete the
 // next document under that key.
@@ -265,6 +271,18 @@ bool RemovalWait::IsFirst(uint64_t sequence, const Held& held) const {
   });
 }
 
+bool RemovalWait::HasWriteBehind(uint64_t sequence, const Held& held) const {
+  const auto is_write = [this](uint64_t later) {
+    return std::holds_alternative<WriteRequest>(held_.at(later).request.body);
+  };
+  return std::ranges::any_of(held.queues, [&](const Queue& queue) {
+    const auto found = queues_.find(queue);
+    return found != queues_.end() &&
+           std::any_of(found->second.upper_bound(sequence), found->second.end(),
+                       is_write);
+  });
+}
+
 bool RemovalWait::Hold(ClientRequest& request, PartitionId partition, Now now) {
   if (absl::Status met = CheckMajority(request, partition); !met.ok()) {
     core_.Reply(request.id, std::move(met));
@@ -450,6 +468,17 @@ bool RemovalWait::WaitsForTokens(uint64_t sequence, Held& held, Now now) {
   return tokens_.IsWaiting(sequence);
 }
 
+void RemovalWait::Refuse(const ClientRequest& request,
+                         const std::string& message, bool would_reorder) {
+  const absl::Status error = absl::UnavailableError(message);
+  if (would_reorder) {
+    // Not by Reply(), which adds a retry delay just after the node's start.
+    core_.output.replies.push_back({request.id, error});
+    return;
+  }
+  core_.Reply(request.id, WithRetryAfter(error, kRemovalReadAgainAfter));
+}
+
 void RemovalWait::Release(uint64_t sequence, Now now) {
   Held held = std::move(held_.extract(sequence).mapped());
   const bool is_its_turn = IsFirst(sequence, held);
@@ -476,22 +505,29 @@ void RemovalWait::Release(uint64_t sequence, Now now) {
             "a majority of the replicas of partition ", Index(held.partition),
             " did not respond in time; nothing was written")));
   }
-  const auto refuse = [&](const std::string& message) {
-    core_.Reply(held.request.id, WithRetryAfter(absl::UnavailableError(message),
-                                                kRemovalReadAgainAfter));
-  };
   // The earlier request would overwrite it. A read loses nothing, so it runs.
   if (!is_its_turn && std::holds_alternative<WriteRequest>(held.request.body)) {
-    return refuse(
+    return Refuse(
+        held.request,
         "timed out behind an earlier request of this client for the same "
-        "object; nothing was written");
+        "object; nothing was written",
+        IsOrderSensitive(held.request));
   }
   // After a change of the ring, this node may have dropped its copy.
   if (held.behind || held.deferred || !core_.IsOwner(held.partition)) {
-    return refuse(absl::StrCat(core_.placement.NameOf(core_.identity.self),
-                               " is behind other replicas of partition ",
-                               Index(held.partition),
-                               "; nothing was written, try another node"));
+    // A former owner refuses the whole queue, so all of it is resent.
+    const bool would_reorder = core_.IsOwner(held.partition) &&
+                               IsOrderSensitive(held.request) &&
+                               HasWriteBehind(sequence, held);
+    return Refuse(
+        held.request,
+        absl::StrCat(core_.placement.NameOf(core_.identity.self),
+                     " is behind other replicas of partition ",
+                     Index(held.partition), "; nothing was written, ",
+                     would_reorder ? "and a retry could undo a later write of "
+                                     "this client to the same object"
+                                   : "try another node"),
+        would_reorder);
   }
   held.request.options.timeout = held.deadline - now.steady;
   if (auto* const write = std::get_if<WriteRequest>(&held.request.body)) {

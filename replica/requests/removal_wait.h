@@ -17,8 +17,10 @@
 //
 // Later requests of the same client for the same objects queue behind it, or a
 // delete would remove what was pipelined after it. A write whose wait ends
-// before its turn fails without effect. Queued edits of one document share a
-// read, since each read holds a copy of the whole document.
+// before its turn fails without effect. Clients resend what is refused with a
+// retry delay, so a refusal has none if that would reorder the queue's writes.
+// Queued edits of one document share a read, since each read holds a copy of
+// the whole document.
 #ifndef DOVETAIL_REPLICA_REQUESTS_REMOVAL_WAIT_H_
 #define DOVETAIL_REPLICA_REQUESTS_REMOVAL_WAIT_H_
 
@@ -29,6 +31,7 @@
 #include <map>
 #include <optional>
 #include <set>
+#include <string>
 #include <utility>
 
 #include "absl/status/statusor.h"
@@ -107,6 +110,7 @@ class RemovalWait final : public ShardPart {
   static std::set<Queue> QueuesOf(const ClientRequest& request);
   bool IsQueued(const std::set<Queue>& queues) const;
   bool IsFirst(uint64_t sequence, const Held& held) const;
+  bool HasWriteBehind(uint64_t sequence, const Held& held) const;
   void ChooseSearch(ClientRequest& request, PartitionId partition) const;
   bool NeedsRead(const ClientRequest& request, PartitionId partition) const;
   absl::Status CheckMajority(const ClientRequest& request,
@@ -126,6 +130,8 @@ class RemovalWait final : public ShardPart {
   void PullFromAll(PartitionId partition) const;
   // Starts that wait on the first call.
   bool WaitsForTokens(uint64_t sequence, Held& held, Now now);
+  void Refuse(const ClientRequest& request, const std::string& message,
+              bool would_reorder);
   void Release(uint64_t sequence, Now now);
 
   ShardCore& core_;

@@ -4,9 +4,12 @@
 #include <cstdint>
 #include <string>
 #include <utility>
+#include <variant>
 #include <vector>
 
+#include "absl/strings/match.h"
 #include "replica/maybe.h"
+#include "replica/retry_after.h"
 #include "tests/replica/cluster.h"
 #include "tests/replica/moving.h"
 
@@ -123,6 +126,84 @@ TEST_CASE("Removal: a write that is pipelined behind it stays") {
   cluster.DeliverAll();
   REQUIRE(cluster.Settle());
   CHECK(cluster.Show(2, Type::kSet, "k") == "{b}");
+}
+
+// Only reads get through, so a node learns that it lags but cannot catch up.
+absl::Status AwaitWithoutSync(Cluster& cluster, RequestId id) {
+  while (true) {
+    if (const auto reply = cluster.Take(id)) return reply->body.status();
+    cluster.DeliverAll([](const auto& sent) {
+      return !std::holds_alternative<ReadQuery>(sent.message.body) &&
+             !std::holds_alternative<ReadAnswer>(sent.message.body);
+    });
+    cluster.network().clear();
+    cluster.Advance(absl::Milliseconds(1));
+  }
+}
+
+// Clients resend whatever is refused with a retry delay.
+TEST_CASE("Removal: it is not resent if that could undo a queued write") {
+  enum class Later { kWrite, kRead, kOtherKey, kOtherClient };
+  for (const auto& [write, removal] : WritesAndRemovals()) {
+    for (const Later later :
+         {Later::kWrite, Later::kRead, Later::kOtherKey, Later::kOtherClient}) {
+      // In its first second, a node adds a delay to most refusals.
+      for (const int uptime : {0, 2}) {
+        const crdt::Verb verb = removal.verb;
+        INFO(crdt::VerbName(verb), ", later ", later, ", uptime ", uptime);
+        Cluster cluster(3);
+        cluster.Advance(absl::Seconds(uptime));
+        cluster.DeliverAll();
+        WriteBehindItsBack(cluster, write);
+        RequestOptions options = RemovingAt(3);
+        options.timeout = absl::Milliseconds(200);
+        const RequestId id = cluster.Begin(0, {removal}, options);
+
+        crdt::Operation next = write;
+        if (later == Later::kOtherKey) next.object.key = "other";
+        if (later == Later::kOtherClient) options.client = ClientTag{7};
+        options.read = Level::Count(1);
+        options.timeout = absl::Seconds(1);
+        crdt::ReadSpec spec;
+        spec.object = next.object;
+        const RequestId second = later == Later::kRead
+                                     ? cluster.BeginRead(0, spec, options)
+                                     : cluster.Begin(0, {next}, options);
+
+        const absl::Status refused = AwaitWithoutSync(cluster, id);
+        CHECK(absl::IsUnavailable(refused));
+        CHECK_FALSE(MayHaveTakenEffect(refused));
+        CHECK(RetryAfterOf(refused).has_value() == (later != Later::kWrite));
+        CHECK(absl::StrContains(refused.message(), "could undo") ==
+              (later == Later::kWrite));
+        CHECK(AwaitWithoutSync(cluster, second).ok());
+      }
+    }
+  }
+}
+
+TEST_CASE("Removal: a write that times out behind it is not resent") {
+  for (const bool is_exactly_once : {false, true}) {
+    CAPTURE(is_exactly_once);
+    Cluster cluster(3);
+    WriteBehindItsBack(cluster, AddTo("k", {"a"}));
+    cluster.Begin(0, {Op(Type::kSet, Verb::kDelete, "k")}, RemovingAt(3));
+    WriteRequest write{{AddTo("k", {"b"})}};
+    if (is_exactly_once) {
+      crdt::SessionWriter writer(
+          crdt::MakeActorId(crdt::ActorKind::kSession, 1));
+      const auto once =
+          writer.Prepare(write.operations, {Cluster::kWallStartMs, 0}).value();
+      write = {once.operations, once.id};
+    }
+    RequestOptions hurried = Cluster::W(1);
+    hurried.timeout = absl::Milliseconds(20);
+    const absl::Status refused =
+        AwaitWithoutSync(cluster, cluster.Submit(0, write, hurried));
+    CHECK(absl::StrContains(refused.message(), "behind an earlier request"));
+    // Its session repeats an exactly-once write in any case.
+    CHECK(RetryAfterOf(refused).has_value() == is_exactly_once);
+  }
 }
 
 TEST_CASE("Removal: it does not wait for replicas that cannot be reached") {
