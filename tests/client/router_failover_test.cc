@@ -1,6 +1,7 @@
 // Which node a client uses when its own has lost its peers.
 #include <doctest/doctest.h>
 
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <future>
@@ -149,6 +150,21 @@ TEST_CASE("Failover: a refusal with a delay is retried on a busy key too") {
     CHECK(accepted.get().ok());
     CHECK(db->bucket("b").counter("k").Read()->value == 2);
   }
+}
+
+// Later writes wait for a retry at another node, but not yet for this kind.
+TEST_CASE("Failover: a later write waits for a retry after a delay" *
+          doctest::should_fail()) {
+  FakeCluster cluster(RingInRegions("a"));
+  const auto db = Open({cluster.address(1)}, Patient(true));
+  cluster.node(1).Refuse(
+      1, replica::WithRetryAfter(absl::UnavailableError(kNoQuorum),
+                                 replica::kRetryAfterMax));
+  auto earlier = Start(*db, AddOne("k"));
+  // It uses the same connection, so the refusal has arrived by then.
+  Start(*db, ReadCounter("other")).wait();
+  Start(*db, AddOne("k")).wait();
+  CHECK(earlier.wait_for(std::chrono::seconds(0)) == std::future_status::ready);
 }
 
 // The first owner of `key` has refused a write and serves again. The retry is
