@@ -1,7 +1,6 @@
 // Which node a client uses when its own has lost its peers.
 #include <doctest/doctest.h>
 
-#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <future>
@@ -152,19 +151,28 @@ TEST_CASE("Failover: a refusal with a delay is retried on a busy key too") {
   }
 }
 
-// Later writes wait for a retry at another node, but not yet for this kind.
-TEST_CASE("Failover: a later write waits for a retry after a delay" *
-          doctest::should_fail()) {
-  FakeCluster cluster(RingInRegions("a"));
-  const auto db = Open({cluster.address(1)}, Patient(true));
-  cluster.node(1).Refuse(
-      1, replica::WithRetryAfter(absl::UnavailableError(kNoQuorum),
-                                 replica::kRetryAfterMax));
-  auto earlier = Start(*db, AddOne("k"));
-  // It uses the same connection, so the refusal has arrived by then.
-  Start(*db, ReadCounter("other")).wait();
-  Start(*db, AddOne("k")).wait();
-  CHECK(earlier.wait_for(std::chrono::seconds(0)) == std::future_status::ready);
+TEST_CASE("Failover: a write waits for a delayed retry on the old route") {
+  for (const uint64_t refusing : {1u, 2u}) {
+    INFO("node ", refusing, " refuses; the client's home is node 1");
+    FakeCluster cluster(RingOf({Member(1), Member(2), Member(3)}, 3));
+    const auto db = Open(
+        {cluster.address(1)},
+        {.timeout = absl::Minutes(1), .view_refresh = absl::Milliseconds(20)});
+    const std::string key = cluster.KeyOf(refusing);
+    AwaitRoute(*db, cluster, refusing, key);
+    cluster.node(refusing).Refuse(
+        1, replica::WithRetryAfter(absl::ResourceExhaustedError("busy"),
+                                   replica::kRetryAfterMax));
+    auto earlier = Start(*db, AddOne(key));
+    AwaitRoute(*db, cluster, refusing, key);
+    cluster.SetCondition(refusing, net::Condition::kDead);
+    cluster.Publish();
+    AwaitRoute(*db, cluster, static_cast<uint64_t>(cluster.Owners(key)[1]),
+               key);
+    CallOptions brief;
+    brief.timeout = absl::Milliseconds(200);
+    CHECK(absl::IsUnavailable(Start(*db, AddOne(key), brief).get().status()));
+  }
 }
 
 // The first owner of `key` has refused a write and serves again. The retry is

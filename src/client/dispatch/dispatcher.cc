@@ -173,7 +173,7 @@ void Dispatcher::SetFallbacks(const std::vector<net::Endpoint>& nodes) {
 }
 
 Waiting Dispatcher::TakeWaiting() {
-  put_back_ = 0;
+  Requeue(delayed_.TakeAll());
   return {std::exchange(queue_, {}), std::exchange(lookups_, {})};
 }
 
@@ -280,23 +280,23 @@ void Dispatcher::OnLost(Link& link, absl::Status why) {
 
 std::vector<Pending> Dispatcher::TakeBack(Link& lost) {
   std::vector<Pending> failed;
-  put_back_ = 0;
+  std::vector<Pending> reads;
   // A silent node has used up their time, but the next one gets a chance.
   const auto extend = [this](uint32_t attempts, absl::Duration& deadline) {
     if (attempts == 1 && nodes_.size() > 1 && deadline < SteadyNow())
       deadline = SteadyNow() + kAnswerGrace;
   };
-  for (auto it = lost.calls.rbegin(); it != lost.calls.rend(); ++it) {
-    std::vector<Pending>& operations = it->second.operations;
-    for (auto each = operations.rbegin(); each != operations.rend(); ++each) {
-      if (IsMutation(each->operation) || ++each->sent >= kSendsMax) {
-        failed.push_back(std::move(*each));
+  for (auto& [id, call] : lost.calls) {
+    for (Pending& each : call.operations) {
+      if (IsMutation(each.operation) || ++each.sent >= kSendsMax) {
+        failed.push_back(std::move(each));
       } else {
-        extend(each->sent, each->deadline);
-        queue_.push_front(std::move(*each));
+        extend(each.sent, each.deadline);
+        reads.push_back(std::move(each));
       }
     }
   }
+  Requeue(std::move(reads));
   lost.calls.clear();
   for (auto& [id, lookup] : lost.asked) {
     if (!lookup.ends_with_node) {
@@ -309,7 +309,6 @@ std::vector<Pending> Dispatcher::TakeBack(Link& lost) {
         "log for the outcome")));
   }
   lost.asked.clear();
-  std::reverse(failed.begin(), failed.end());
   return failed;
 }
 
@@ -318,6 +317,7 @@ std::vector<Pending> Dispatcher::TakeBack(Link& lost) {
 void Dispatcher::Pump() {
   if (greeted_) {
     while (!lookups_.empty()) SendLookup();
+    DelayBlocked();
     while (!queue_.empty() && HasRoomForCall() && !Gathering()) SendCall();
   }
   ArmTimer();
@@ -359,8 +359,8 @@ void Dispatcher::SendCall() {
     latest = std::max(latest, queue_.front().deadline);
     call.operations.push_back(std::move(queue_.front()));
     queue_.pop_front();
+    DelayBlocked();
   }
-  put_back_ -= std::min(put_back_, call.operations.size());
   call.overdue = latest + kAnswerGrace;
   operations.reserve(call.operations.size());
   for (const Pending& pending : call.operations) {
@@ -422,16 +422,15 @@ void Dispatcher::OnAnswer(Link& link, uint64_t id,
         absl::StrCat(operations.size(), " operations returned ",
                      results->size(), " results")));
   }
+  if (!results.ok())
+    results = std::vector<Result>(operations.size(), results.status());
+  // First, or the next call could overtake them.
+  DelayRefused(operations, *results);
   Pump();  // the node works while the callbacks run
-  std::vector<Pending> refused;
-  absl::Duration rest;
   for (size_t i = 0; i < operations.size(); ++i) {
-    Result result =
-        results.ok() ? std::move((*results)[i]) : Result(results.status());
+    Result& result = (*results)[i];
     if (net::IsDeferredRead(result.status())) {
       queue_.push_back(std::move(operations[i]));
-    } else if (IsToRest(operations[i], result, rest)) {
-      refused.push_back(std::move(operations[i]));
     } else if (events_.unavailable &&
                IsUnavailableWithoutEffect(result.status())) {
       events_.unavailable(std::move(operations[i]), link.id, result.status());
@@ -440,21 +439,18 @@ void Dispatcher::OnAnswer(Link& link, uint64_t id,
       operations[i].done(std::move(result));
     }
   }
-  if (!refused.empty()) Rest(std::move(refused), rest);
   EndIfIdle(link);
   Pump();
 }
 
 void Dispatcher::PutBack(std::vector<Pending> operations,
                          const absl::Status& why) {
-  const auto given_up = std::stable_partition(
-      operations.begin(), operations.end(),
-      [](Pending& each) { return ++each.sent < kSendsMax; });
-  queue_.insert(queue_.begin() + static_cast<std::ptrdiff_t>(put_back_),
-                std::make_move_iterator(operations.begin()),
-                std::make_move_iterator(given_up));
-  put_back_ += static_cast<size_t>(given_up - operations.begin());
-  for (auto it = given_up; it != operations.end(); ++it) it->done(why);
+  std::vector<Pending> again;
+  std::vector<Pending> given_up;
+  for (Pending& each : operations)
+    (++each.sent < kSendsMax ? again : given_up).push_back(std::move(each));
+  Requeue(std::move(again));
+  for (Pending& each : given_up) each.done(why);
 }
 
 bool Dispatcher::IsToRest(const Pending& pending, const Result& result,
@@ -469,26 +465,62 @@ bool Dispatcher::IsToRest(const Pending& pending, const Result& result,
   return true;
 }
 
-// With a random part on top, or all who were refused together come back
-// together.
-void Dispatcher::Rest(std::vector<Pending> operations, absl::Duration rest) {
-  for (Pending& pending : operations) ++pending.refused;
+void Dispatcher::DelayRefused(std::vector<Pending>& operations,
+                              std::vector<Result>& results) {
+  const DelayedRetries::GroupId id = next_id_;
+  absl::Duration rest;
+  size_t kept = 0;
+  for (size_t i = 0; i < operations.size(); ++i) {
+    if (IsToRest(operations[i], results[i], rest)) {
+      ++operations[i].refused;
+      delayed_.Add(id, std::move(operations[i]));
+      continue;
+    }
+    if (kept < i) {
+      operations[kept] = std::move(operations[i]);
+      results[kept] = std::move(results[i]);
+    }
+    ++kept;
+  }
+  if (kept == operations.size()) return;
+  ++next_id_;
+  operations.resize(kept);
+  results.resize(kept);
+  // Without jitter, all who were refused together would come back together.
   const double part = std::uniform_real_distribution<double>(1.0, 1.5)(random_);
-  const uint64_t id = next_id_++;
-  resting_.emplace(id, std::move(operations));
   After(rest * part, [this, id] {
-    auto rested = resting_.extract(id);
-    if (rested.empty()) return;
-    for (Pending& pending : rested.mapped()) Add(std::move(pending));
+    Requeue(delayed_.Take(id));
     Pump();
   });
+}
+
+void Dispatcher::DelayBlocked() {
+  while (!queue_.empty()) {
+    const auto blocker = delayed_.Blocker(queue_.front());
+    if (!blocker) return;
+    delayed_.Add(*blocker, std::move(queue_.front()));
+    queue_.pop_front();
+  }
+}
+
+void Dispatcher::Requeue(std::vector<Pending> operations) {
+  if (operations.empty()) return;
+  const uint64_t last =
+      std::ranges::max_element(operations, {}, &Pending::sequence)->sequence;
+  while (!queue_.empty() && queue_.front().sequence < last) {
+    operations.push_back(std::move(queue_.front()));
+    queue_.pop_front();
+  }
+  std::ranges::sort(operations, {}, &Pending::sequence);
+  queue_.insert(queue_.begin(), std::make_move_iterator(operations.begin()),
+                std::make_move_iterator(operations.end()));
 }
 
 // --- Deadlines -------------------------------------------------------------
 
 void Dispatcher::ArmTimer() {
   const bool wanted = !queue_.empty() || !lookups_.empty() ||
-                      !leaving_.empty() ||
+                      !delayed_.empty() || !leaving_.empty() ||
                       (link_ != nullptr && (!greeted_ || !link_->idle()));
   if (timer_armed_ || !wanted) return;
   timer_armed_ = true;
@@ -538,9 +570,14 @@ void Dispatcher::FailExpired(absl::Duration now) {
                 "not sent before its deadline: too many requests in flight")
           : EveryNodeFailed();
   std::vector<Pending> expired = TakeExpired(queue_, now);
-  if (!expired.empty()) put_back_ = 0;
+  std::vector<Pending> delayed = delayed_.TakeExpired(now);
   std::vector<Lookup> unasked = TakeExpired(lookups_, now);
   for (Pending& pending : expired) pending.done(why);
+  for (Pending& pending : delayed) {
+    pending.done(absl::UnavailableError(
+        "not sent before its deadline: the node asked to retry it, or an "
+        "earlier write to the same key, after a delay"));
+  }
   for (Lookup& lookup : unasked) lookup.fail(why);
 }
 
@@ -562,9 +599,7 @@ void Dispatcher::Shutdown() {
     }
     for (auto& [id, lookup] : link->asked) lookup.fail(closed);
   }
-  for (auto& [id, resting] : std::exchange(resting_, {})) {
-    for (Pending& pending : resting) pending.done(closed);
-  }
+  for (Pending& pending : delayed_.TakeAll()) pending.done(closed);
   for (Pending& pending : std::exchange(queue_, {})) pending.done(closed);
   for (Lookup& lookup : std::exchange(lookups_, {})) lookup.fail(closed);
   if (events_.first) std::exchange(events_.first, nullptr)(closed);

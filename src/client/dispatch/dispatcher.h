@@ -15,6 +15,7 @@
 //    owes arrives by the old connection, as the stopping node sees to.
 //  - What an overloaded node has refused, with a hint, is sent again after that
 //    time and a random part of half of it, overload_retries times at the most.
+//    Later writes to its keys wait until then (delayed_retries.h).
 //  - Nothing waits longer than its deadline, except that a read gets one more
 //    second at the next node if the first stayed silent.
 #ifndef DOVETAIL_SRC_CLIENT_DISPATCH_DISPATCHER_H_
@@ -31,7 +32,6 @@
 #include <string>
 #include <vector>
 
-#include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
@@ -39,26 +39,11 @@
 #include "src/client/client.h"
 #include "src/client/connection/session.h"
 #include "src/client/connection/steady_clock.h"
+#include "src/client/dispatch/delayed_retries.h"
 #include "src/client/dispatch/packing.h"
-#include "src/client/dispatch/write_order.h"
+#include "src/client/dispatch/pending.h"
 
 namespace dovetail::internal {
-
-// An operation from its submission to its result.
-struct Pending {
-  Operation operation;
-  CallOptions options;
-  Weight weight;
-  absl::Duration deadline;  // SteadyNow()
-  absl::AnyInvocable<void(Result)> done;
-  // Connections that were lost with it, and nodes that were stopping.
-  uint32_t sent = 0;
-  uint32_t refused = 0;  // times, for overload
-  // Of a write that may fail over.
-  std::unique_ptr<WriteOrder::Ticket> order = nullptr;
-  // The node at which it was unavailable, once it has failed over.
-  std::optional<replica::NodeId> failed_at = std::nullopt;
-};
 
 // A listing, an inspection or a call of an admin. If its node is lost it is
 // asked again, unless it ends with that one.
@@ -131,7 +116,10 @@ class Dispatcher {
   Dispatcher(const Dispatcher&) = delete;
   Dispatcher& operator=(const Dispatcher&) = delete;
 
-  void Add(Pending pending) { queue_.push_back(std::move(pending)); }
+  void Add(Pending pending) {
+    pending.sequence = next_sequence_++;
+    queue_.push_back(std::move(pending));
+  }
   void Add(Lookup lookup) { lookups_.push_back(std::move(lookup)); }
   // Sends what may be sent; call it after some Add().
   void Pump();
@@ -150,9 +138,14 @@ class Dispatcher {
   bool has_queued() const { return !queue_.empty(); }
   // Nothing waits or is unanswered.
   bool idle() const {
-    return queue_.empty() && lookups_.empty() && resting_.empty() &&
+    return queue_.empty() && lookups_.empty() && delayed_.empty() &&
            leaving_.empty() && (link_ == nullptr || link_->idle());
   }
+  // A write to a key of `pending` waits for a retry on this connection.
+  bool DelaysKeyOf(const Pending& pending) const {
+    return greeted_ && !delayed_.empty() && delayed_.HasKeyOf(pending);
+  }
+  // Includes the retries, whose delays end here.
   Waiting TakeWaiting();
   // To be tried after the nodes it was made with, in place of such nodes of
   // before. The connection of now stays.
@@ -205,7 +198,14 @@ class Dispatcher {
   // `pending` is to be sent again. Then `rest` is at least the hint.
   bool IsToRest(const Pending& pending, const Result& result,
                 absl::Duration& rest) const;
-  void Rest(std::vector<Pending> operations, absl::Duration rest);
+  // Removes the operations that were refused with a delay, and their results,
+  // and resends them after that delay.
+  void DelayRefused(std::vector<Pending>& operations,
+                    std::vector<Result>& results);
+  // Moves the first operations of the queue behind the retries they wait for.
+  void DelayBlocked();
+  // Returns `operations` to the queue, ahead of those that were added later.
+  void Requeue(std::vector<Pending> operations);
   // Has what a stopping node refused done by the next one; what has been
   // refused too often is failed.
   void PutBack(std::vector<Pending> operations, const absl::Status& why);
@@ -256,11 +256,10 @@ class Dispatcher {
   absl::Duration greet_deadline_;
 
   std::deque<Pending> queue_;
-  size_t put_back_ = 0;  // of the queue's first, so that they keep their order
+  uint64_t next_sequence_ = 0;
   std::deque<Lookup> lookups_;
   uint64_t next_id_ = 0;
-  // Refused by an overloaded node, until their time has come.
-  std::map<uint64_t, std::vector<Pending>> resting_;
+  DelayedRetries delayed_;
   absl::Duration last_call_ = -absl::InfiniteDuration();
   bool gathering_ = false;  // a Pump() is scheduled
   bool timer_armed_ = false;

@@ -5,14 +5,11 @@
 #include <utility>
 
 namespace dovetail::internal {
-namespace {
 
 size_t HashOfKey(const crdt::ObjectId& object) {
   const std::hash<std::string> hash;
   return 31 * hash(object.bucket) + hash(object.key);
 }
-
-}  // namespace
 
 bool WriteOrder::IsWriting(const crdt::ObjectId& object) const {
   return latest_->contains(HashOfKey(object));

@@ -12,6 +12,9 @@
 
 namespace dovetail::internal {
 
+// Of the bucket and the key; the type does not count.
+size_t HashOfKey(const crdt::ObjectId& object);
+
 class WriteOrder {
   // By the hash of an object: the number of its latest write, while that lives.
   using Latest = std::unordered_map<size_t, uint64_t>;

@@ -119,8 +119,26 @@ void Router::Place(Pending pending) {
       PlaceHeldReads();
     }
   }
-  Dispatcher& target = Target(pending);
+  Dispatcher* const delaying = Delaying(pending);
+  Dispatcher& target = delaying != nullptr ? *delaying : Target(pending);
   target.Add(std::move(pending));
+}
+
+Dispatcher* Router::Delaying(const Pending& pending) {
+  if (!routes_ || !IsMutation(pending.operation) || pending.failed_at)
+    return nullptr;
+  if (home_->DelaysKeyOf(pending)) return home_.get();
+  const crdt::ObjectId* const object = PlacedBy(pending);
+  if (object == nullptr) return nullptr;
+  const bool local = IsLocal(pending);
+  for (const Routes::Owner& owner : routes_->Owners(replica::PartitionOf(
+           object->bucket, object->key, routes_->partitions()))) {
+    if (local && owner.nearness == Nearness::kElsewhere) break;
+    Dispatcher* const connection = nodes_.at(owner.node).connection.get();
+    if (connection != nullptr && connection->DelaysKeyOf(pending))
+      return connection;
+  }
+  return nullptr;
 }
 
 bool Router::MayMove(const Pending& pending) const {

@@ -31,6 +31,8 @@
 //  - What is unavailable at one node, without effect, is tried once more at
 //    another owner, or at home if that is or becomes another node (failover.h).
 //    Later requests for the keys of such a write wait (retry_barrier.h).
+//  - A write follows an earlier write to its key that waits for a retry after a
+//    delay, even if another owner has become the better choice.
 //
 // A newer ring replaces the routes; connections to nodes that left end when
 // their last answer is there. Rings are ordered (cluster_config.h), so that a
@@ -96,6 +98,9 @@ class Router {
   // Add(), for an operation that waits for no retry.
   void Place(Pending pending);
   Dispatcher& Target(const Pending& pending);
+  // The connection on which `pending` must queue behind a delayed retry, among
+  // those that may serve it; null if there is none.
+  Dispatcher* Delaying(const Pending& pending);
   bool MayMove(const Pending& pending) const;
   // Its target, or an equally near owner for which a call is gathering.
   Dispatcher& SharedTarget(const Pending& pending);

@@ -38,10 +38,10 @@ set(edge_core_names identity_name.cc io/endpoint.cc tls/session_owner.cc)
 set(edge_core_client
   json_draft.cc changes/change_reader.cc changes/live_refresher.cc
   changes/watch_runner.cc connection/login.cc connection/session.cc
-  dispatch/dispatcher.cc dispatch/in_flight.cc dispatch/make_lookup.cc
-  dispatch/packing.cc dispatch/write_order.cc operations/answers.cc
-  operations/list_insert.cc operations/queries.cc operations/whole_read.cc
-  sessions/saved_session.cc sessions/sealed_view.cc)
+  dispatch/delayed_retries.cc dispatch/dispatcher.cc dispatch/in_flight.cc
+  dispatch/make_lookup.cc dispatch/packing.cc dispatch/write_order.cc
+  operations/answers.cc operations/list_insert.cc operations/queries.cc
+  operations/whole_read.cc sessions/saved_session.cc sessions/sealed_view.cc)
 
 # In src/c/: the forms of calls, which the module shares with the C library.
 set(edge_core_calls

@@ -1,0 +1,37 @@
+// What the client keeps for an operation that has no result yet.
+#ifndef DOVETAIL_SRC_CLIENT_DISPATCH_PENDING_H_
+#define DOVETAIL_SRC_CLIENT_DISPATCH_PENDING_H_
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+
+#include "absl/functional/any_invocable.h"
+#include "absl/time/time.h"
+#include "src/client/dispatch/packing.h"
+#include "src/client/dispatch/write_order.h"
+#include "src/client/types.h"
+
+namespace dovetail::internal {
+
+// An operation from its submission to its result.
+struct Pending {
+  Operation operation;
+  CallOptions options;
+  Weight weight;
+  absl::Duration deadline;  // SteadyNow()
+  absl::AnyInvocable<void(Result)> done;
+  // Connections that were lost with it, and nodes that were stopping.
+  uint32_t sent = 0;
+  uint32_t refused = 0;  // times, for overload
+  // Of a write that may fail over.
+  std::unique_ptr<WriteOrder::Ticket> order = nullptr;
+  // The node at which it was unavailable, once it has failed over.
+  std::optional<replica::NodeId> failed_at = std::nullopt;
+  // The order in which its dispatcher received it.
+  uint64_t sequence = 0;
+};
+
+}  // namespace dovetail::internal
+
+#endif  // DOVETAIL_SRC_CLIENT_DISPATCH_PENDING_H_
