@@ -5,6 +5,7 @@
 #include <span>
 #include <variant>
 
+#include "net/client_types.h"
 #include "replica/request.h"
 #include "src/client/dispatch/write_order.h"
 
@@ -18,6 +19,40 @@ std::span<const crdt::Operation> OrderedMutations(const Pending& pending) {
 }
 
 }  // namespace
+
+std::optional<absl::Duration> DelayedRetries::RetryDelay(
+    const Pending& pending, const Result& result, absl::Duration now) const {
+  const auto hint = net::RetryAfterOf(result.status());
+  if (!hint || net::MayHaveTakenEffect(result.status()) ||
+      pending.refused >= retries_max_ || now + 2 * *hint >= pending.deadline) {
+    return std::nullopt;
+  }
+  return hint;
+}
+
+std::optional<DelayedRetries::Group> DelayedRetries::AddRefused(
+    std::vector<Pending>& operations, std::vector<Result>& results,
+    absl::Duration now) {
+  Group group{next_id_++, absl::ZeroDuration()};
+  size_t kept = 0;
+  for (size_t i = 0; i < operations.size(); ++i) {
+    if (const auto delay = RetryDelay(operations[i], results[i], now)) {
+      group.delay = std::max(group.delay, *delay);
+      ++operations[i].refused;
+      Add(group.id, std::move(operations[i]));
+      continue;
+    }
+    if (kept < i) {
+      operations[kept] = std::move(operations[i]);
+      results[kept] = std::move(results[i]);
+    }
+    ++kept;
+  }
+  if (kept == operations.size()) return std::nullopt;
+  operations.resize(kept);
+  results.resize(kept);
+  return group;
+}
 
 void DelayedRetries::Add(GroupId id, Pending pending) {
   for (const crdt::Operation& mutation : OrderedMutations(pending)) {

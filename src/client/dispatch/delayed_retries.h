@@ -24,8 +24,19 @@ namespace dovetail::internal {
 class DelayedRetries {
  public:
   using GroupId = uint64_t;
+  struct Group {
+    GroupId id;
+    absl::Duration delay;  // the longest that the node has named
+  };
+
+  explicit DelayedRetries(uint32_t retries_max) : retries_max_(retries_max) {}
 
   bool empty() const { return groups_.empty(); }
+  // Moves the operations of a call that are to be retried into a new group, if
+  // there are any, and removes their results.
+  std::optional<Group> AddRefused(std::vector<Pending>& operations,
+                                  std::vector<Result>& results,
+                                  absl::Duration now);
   void Add(GroupId id, Pending pending);
   // A group with an earlier write to a key of `pending`, if there is one.
   std::optional<GroupId> Blocker(const Pending& pending) const;
@@ -38,9 +49,15 @@ class DelayedRetries {
   std::vector<Pending> TakeExpired(absl::Duration now);
 
  private:
+  // Nothing if `result` is final.
+  std::optional<absl::Duration> RetryDelay(const Pending& pending,
+                                           const Result& result,
+                                           absl::Duration now) const;
   std::optional<GroupId> FindWriteBefore(uint64_t sequence,
                                          const Pending& pending) const;
 
+  const uint32_t retries_max_;
+  GroupId next_id_ = 0;
   // None is empty. The limits of in_flight.h bound their total size.
   std::map<GroupId, std::vector<Pending>> groups_;
   // The sequence number of each group's first write to a key, by the hash of

@@ -77,7 +77,8 @@ Dispatcher::Dispatcher(Platform& platform, std::vector<net::Endpoint> nodes,
       pause_max_(pause_max),
       session_secret_(std::move(session_secret)),
       failures_(nodes_.size()),
-      pause_(kPauseMin) {
+      pause_(kPauseMin),
+      delayed_(options.overload_retries) {
   Dial();
 }
 
@@ -425,7 +426,8 @@ void Dispatcher::OnAnswer(Link& link, uint64_t id,
   if (!results.ok())
     results = std::vector<Result>(operations.size(), results.status());
   // First, or the next call could overtake them.
-  DelayRefused(operations, *results);
+  if (const auto group = delayed_.AddRefused(operations, *results, SteadyNow()))
+    ScheduleRetry(*group);
   Pump();  // the node works while the callbacks run
   for (size_t i = 0; i < operations.size(); ++i) {
     Result& result = (*results)[i];
@@ -453,42 +455,10 @@ void Dispatcher::PutBack(std::vector<Pending> operations,
   for (Pending& each : given_up) each.done(why);
 }
 
-bool Dispatcher::IsToRest(const Pending& pending, const Result& result,
-                          absl::Duration& rest) const {
-  const auto hint = net::RetryAfterOf(result.status());
-  if (!hint || net::MayHaveTakenEffect(result.status()) ||
-      pending.refused >= options_.overload_retries ||
-      SteadyNow() + 2 * *hint >= pending.deadline) {
-    return false;
-  }
-  rest = std::max(rest, *hint);
-  return true;
-}
-
-void Dispatcher::DelayRefused(std::vector<Pending>& operations,
-                              std::vector<Result>& results) {
-  const DelayedRetries::GroupId id = next_id_;
-  absl::Duration rest;
-  size_t kept = 0;
-  for (size_t i = 0; i < operations.size(); ++i) {
-    if (IsToRest(operations[i], results[i], rest)) {
-      ++operations[i].refused;
-      delayed_.Add(id, std::move(operations[i]));
-      continue;
-    }
-    if (kept < i) {
-      operations[kept] = std::move(operations[i]);
-      results[kept] = std::move(results[i]);
-    }
-    ++kept;
-  }
-  if (kept == operations.size()) return;
-  ++next_id_;
-  operations.resize(kept);
-  results.resize(kept);
+void Dispatcher::ScheduleRetry(const DelayedRetries::Group& group) {
   // Without jitter, all who were refused together would come back together.
   const double part = std::uniform_real_distribution<double>(1.0, 1.5)(random_);
-  After(rest * part, [this, id] {
+  After(group.delay * part, [this, id = group.id] {
     Requeue(delayed_.Take(id));
     Pump();
   });

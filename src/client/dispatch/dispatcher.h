@@ -194,14 +194,7 @@ class Dispatcher {
                 absl::StatusOr<std::vector<Result>> results);
   // Whether the lookup goes to another node.
   bool OnLookupAnswer(Link& link, uint64_t id, const absl::Status& status);
-  // Whether `result` is no answer yet: a refusal for overload, after which
-  // `pending` is to be sent again. Then `rest` is at least the hint.
-  bool IsToRest(const Pending& pending, const Result& result,
-                absl::Duration& rest) const;
-  // Removes the operations that were refused with a delay, and their results,
-  // and resends them after that delay.
-  void DelayRefused(std::vector<Pending>& operations,
-                    std::vector<Result>& results);
+  void ScheduleRetry(const DelayedRetries::Group& group);
   // Moves the first operations of the queue behind the retries they wait for.
   void DelayBlocked();
   // Returns `operations` to the queue, ahead of those that were added later.
