@@ -1,6 +1,6 @@
-// The edges that tests/released/e9ebbaec/README.md describes keep their pending
-// writes. tests/released/js_test.py runs this beside a node with that data.
-/* global db */
+// The edges that a README.md in tests/released describes keep their pending
+// writes. tests/released/js_test.py runs this beside nodes with that data.
+/* global db, localStorage */
 import { deepEqual, equal, ok } from "node:assert/strict";
 import { readFile } from "node:fs/promises";
 import { argv } from "node:process";
@@ -11,7 +11,11 @@ import { connect, openEdge } from "dovetail";
 import { launch, serve } from "./browser.mjs";
 import { loadStorage } from "./site_storage.mjs";
 
-const [node, url, tokenFile, edgeDirectory, storageFile] = argv.slice(2);
+const [node, url, tokenFile, edgeDirectory, storageFile, release] =
+  argv.slice(2);
+// Release 0.3.0 had no outbox, and its document has one more member.
+const hasOutbox = release !== "e9ebbaec";
+const POSITION = release === "e9ebbaec" ? { at: [48.3, 14.3] } : {};
 
 async function newClient(t) {
   const client = await connect(node, { identity: "", timeoutMs: 60_000 });
@@ -49,12 +53,17 @@ async function contentsOf(source) {
     extended: await elements(kept.set("extended")),
     expired: await elements(kept.set("expired")),
     timed: await elements(source.bucket("timed").set("offline")),
+    closing: [
+      Number(await kept.counter("closing").read()),
+      await kept.list("closing").read(),
+      await kept.json("closing").read({}),
+    ],
   };
 }
 
 const CONTENTS = {
   native: {
-    at: [48.3, 14.3],
+    ...POSITION,
     city: "Wels",
     likes: 5,
     stops: ["c", "a", "b", "e"],
@@ -66,6 +75,9 @@ const CONTENTS = {
   extended: ["x"],
   expired: [],
   timed: ["b"],
+  closing: hasOutbox
+    ? [11, ["first", "second", "third"], { text: "saved" }]
+    : [0, [], {}],
 };
 
 test("the IndexedDB of an edge in a browser opens and syncs", async (t) => {
@@ -95,7 +107,10 @@ test("the IndexedDB of an edge in a browser opens and syncs", async (t) => {
     const client = await newClient(t);
 
     await open();
-    equal(await pending(), 10);
+    await page.waitForFunction(
+      () => !Object.keys(localStorage).some((key) => key.includes("/outbox/")),
+    );
+    equal(await pending(), hasOutbox ? 16 : 10);
     deepEqual(await contents(), CONTENTS);
     await page.evaluate(() => db.sync());
     equal(await pending(), 0);

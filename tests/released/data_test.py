@@ -7,7 +7,8 @@ For each release there is a folder with copies of a data directory, questions
 and the answers of that time (its README.md says how they were made). Each copy
 is opened twice: the second time by what the first has written. What its clients
 kept, a session, a token of a read or an edge, still counts. And a backup of
-that time brings everything to a new cluster.
+that time brings everything to a new cluster. clusters_test.py does the same for
+the releases whose data is that of several nodes.
 """
 
 import argparse
@@ -25,8 +26,8 @@ from typing import Iterator
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, HERE)
-from node import LoneNode  # noqa: E402
-from releases import RELEASES, SETUP, report  # noqa: E402
+from node import Contact, LoneNode  # noqa: E402
+from releases import SETUP, report  # noqa: E402
 
 COPIES = ("killed", "stopped")
 # Of the bucket that had properties, and the releases whose data has it.
@@ -37,7 +38,7 @@ PROPERTIES = {"w": "all", "durability": "fsync"}
 SET = ("kept", "cart")
 
 
-def other_answers(node: LoneNode, release: str) -> Iterator[str]:
+def other_answers(node: Contact, release: str) -> Iterator[str]:
     folder = pathlib.Path(HERE, release)
     if (folder / "read.jsonl").exists():
         yield from node.other_answers(f"{folder}/read.jsonl",
@@ -47,7 +48,7 @@ def other_answers(node: LoneNode, release: str) -> Iterator[str]:
     yield from other_redis_answers(node, release)
 
 
-def other_cli_answers(node: LoneNode, folder: pathlib.Path) -> Iterator[str]:
+def other_cli_answers(node: Contact, folder: pathlib.Path) -> Iterator[str]:
     printed = ""
     for command in (folder / "cli.txt").read_text("utf-8").splitlines():
         done = node.run(*shlex.split(command))
@@ -87,7 +88,7 @@ def lost_tokens(node: LoneNode, release: str, directory: str) -> Iterator[str]:
                f"{removed.stdout}{removed.stderr}")
 
 
-def other_redis_answers(node: LoneNode, release: str) -> Iterator[str]:
+def other_redis_answers(node: Contact, release: str) -> Iterator[str]:
     folder = pathlib.Path(HERE, release)
     if not (folder / "redis.txt").exists():
         return
@@ -210,7 +211,7 @@ def main() -> int:
     parser.add_argument("--cmake", default="cmake")
     options = parser.parse_args()
     found: list[str] = []
-    for release in RELEASES:
+    for release in BACKUP_IN:
         for name in (*COPIES, "backup"):
             with tempfile.TemporaryDirectory(
                     prefix="dovetail-released-") as directory:
@@ -220,7 +221,7 @@ def main() -> int:
                 check = check_backup if name == "backup" else check_copy
                 found += [f"{release}, {name}: {finding}" for finding in
                           check(options.bin, release, directory)]
-    return report(found, f"{len(RELEASES)} releases")
+    return report(found, f"{len(BACKUP_IN)} releases")
 
 
 if __name__ == "__main__":

@@ -6,7 +6,8 @@
 
 It runs each program.mjs. Then tests/js/released.test.mjs opens an edge's
 directory in Node.js and an edge's IndexedDB in Chromium, and syncs them with
-the node of their time. --record instead writes such an IndexedDB to FILE.
+the nodes of their time. --record instead writes such an IndexedDB to FILE, for
+the latest release.
 """
 
 import argparse
@@ -24,9 +25,11 @@ from calls_test import failures, serving  # noqa: E402
 from data_test import unpack  # noqa: E402
 from node import LoneNode  # noqa: E402
 from releases import RELEASES, report  # noqa: E402
-from web_cluster import install_package  # noqa: E402
+from samples import RELEASE, Sample  # noqa: E402
+from web_cluster import install_package, open_web_ports  # noqa: E402
 
-WITH_EDGES = "e9ebbaec"
+WITH_LONE_NODE = "e9ebbaec"
+BUCKETS = ("kept", "timed")
 
 
 def run_program(binaries: str, release: str, site: Path) -> Iterator[str]:
@@ -37,20 +40,40 @@ def run_program(binaries: str, release: str, site: Path) -> Iterator[str]:
         yield from failures(["node", program], arguments)
 
 
-def run_beside_data(options: argparse.Namespace, script: Path,
+def run_beside_node(options: argparse.Namespace, script: Path,
                     storage_file: str, site: Path) -> Iterator[str]:
     with tempfile.TemporaryDirectory(dir=site) as directory:
         for name in ("stopped", "client-side"):
-            unpack(options.cmake, WITH_EDGES, name, directory)
+            unpack(options.cmake, WITH_LONE_NODE, name, directory)
         node = LoneNode(options.bin, f"{directory}/data", f"{directory}/log")
         url, token_file = node.open_web_port(directory, "ann")
         with node:
-            for bucket in ("kept", "timed"):
+            for bucket in BUCKETS:
                 node.admit_users(bucket)
             yield from failures(
                 ["node", shutil.copy(script, site)],
                 [node.address, url, token_file, f"{directory}/js-edge",
-                 storage_file])
+                 storage_file, WITH_LONE_NODE])
+
+
+def run_beside_cluster(options: argparse.Namespace, script: Path,
+                       storage_file: str, site: Path) -> Iterator[str]:
+    with tempfile.TemporaryDirectory(dir=site) as directory:
+        unpack(options.cmake, RELEASE, "client-side", directory)
+        cluster = Sample(options, "stopped", directory)
+        cluster.ca("init", "users")
+        url = f"ws://{open_web_ports(cluster)[0]}"
+        token_file = Path(directory, "ann.jwt")
+        token_file.write_text(cluster.ca("token", "ann"), "ascii")
+        with cluster:
+            first = cluster.nodes[0]
+            for bucket in BUCKETS:
+                cluster.run(["grant", "user/*", "read,list,write,delete",
+                             bucket], first)
+            yield from failures(
+                ["node", shutil.copy(script, site)],
+                [first.address, url, str(token_file), f"{directory}/js-edge",
+                 storage_file, RELEASE])
 
 
 def findings(options: argparse.Namespace, site: Path) -> Iterator[str]:
@@ -59,14 +82,16 @@ def findings(options: argparse.Namespace, site: Path) -> Iterator[str]:
         shutil.copy(file, site)
     install_package(site)
     if options.record:
-        yield from run_beside_data(options, HERE / WITH_EDGES / "record.mjs",
-                                   options.record, site)
+        yield from run_beside_cluster(options, HERE / RELEASE / "record.mjs",
+                                      options.record, site)
         return
     for release in RELEASES:
         if (HERE / release / "program.mjs").exists():
             yield from run_program(options.bin, release, site)
-    yield from run_beside_data(options, tests / "released.test.mjs",
-                               str(HERE / WITH_EDGES / "indexeddb.json"), site)
+    for release, run in ((WITH_LONE_NODE, run_beside_node),
+                         (RELEASE, run_beside_cluster)):
+        yield from run(options, tests / "released.test.mjs",
+                       str(HERE / release / "indexeddb.json"), site)
 
 
 def main() -> int:

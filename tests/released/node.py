@@ -17,18 +17,52 @@ STOP_SECONDS_MAX = limit(20)
 COMMAND_SECONDS_MAX = limit(60)
 
 
-class LoneNode:
+class Contact:
+    """Talks to a node that runs."""
+
+    def __init__(self, binaries: str, address: str,
+                 redis_port: int = 0) -> None:
+        self.binaries = binaries
+        self.address = address
+        self.redis_port = redis_port
+
+    def run(self, *arguments: str,
+            given: str = "") -> "subprocess.CompletedProcess[str]":
+        """`dovetail` at this node."""
+        return subprocess.run(
+            [os.path.join(self.binaries, "dovetail"), *arguments],
+            env={**os.environ, "DOVETAIL_NODES": self.address},
+            input=given, capture_output=True, text=True,
+            check=False, timeout=COMMAND_SECONDS_MAX)
+
+    def other_answers(self, questions: str, answers: str) -> Iterator[str]:
+        """Has `dovetail exec` run a file of lines, one after the other, and
+        yields where the answers are not those of another file. What they say
+        beside that is no difference."""
+        with open(questions, encoding="utf-8") as file:
+            said = self.run("exec", "--in-flight", "1", given=file.read())
+        with open(answers, encoding="utf-8") as file:
+            expected = [json.loads(line) for line in file]
+        lines = [json.loads(line) for line in said.stdout.splitlines()]
+        if len(lines) != len(expected):
+            yield f"{len(lines)} answers, not {len(expected)}: {said.stderr}"
+        for line, then in zip(lines, expected):
+            now = {name: line.get(name) for name in then}
+            if now != then:
+                yield f"it was {then}, and is {now}"
+
+
+class LoneNode(Contact):
     """Runs while it is used as a context manager. `arguments`: what it is to be
     told beside where its data is and where it listens."""
 
     def __init__(self, binaries: str, data: str, log: str,
                  arguments: Sequence[str] = ()) -> None:
         taken: set[int] = set()
-        self.binaries = binaries
-        self.address = f"127.0.0.1:{free_port(taken)}"
+        super().__init__(binaries, f"127.0.0.1:{free_port(taken)}",
+                         free_port(taken))
         self._log = log
         self.peer_address = f"127.0.0.1:{free_port(taken)}"
-        self.redis_port = free_port(taken)
         self._web_address = f"127.0.0.1:{free_port(taken)}"
         self._command = [
             "setpriv", "--pdeathsig", "KILL",
@@ -95,28 +129,3 @@ class LoneNode:
     def said(self) -> str:
         with open(self._log, encoding="utf-8", errors="replace") as file:
             return "".join(file.readlines()[-20:])
-
-    def run(self, *arguments: str,
-            given: str = "") -> "subprocess.CompletedProcess[str]":
-        """`dovetail` at this node."""
-        return subprocess.run(
-            [os.path.join(self.binaries, "dovetail"), *arguments],
-            env={**os.environ, "DOVETAIL_NODES": self.address},
-            input=given, capture_output=True, text=True,
-            check=False, timeout=COMMAND_SECONDS_MAX)
-
-    def other_answers(self, questions: str, answers: str) -> Iterator[str]:
-        """Has `dovetail exec` run a file of lines, one after the other, and
-        yields where the answers are not those of another file. What they say
-        beside that is no difference."""
-        with open(questions, encoding="utf-8") as file:
-            said = self.run("exec", "--in-flight", "1", given=file.read())
-        with open(answers, encoding="utf-8") as file:
-            expected = [json.loads(line) for line in file]
-        lines = [json.loads(line) for line in said.stdout.splitlines()]
-        if len(lines) != len(expected):
-            yield f"{len(lines)} answers, not {len(expected)}: {said.stderr}"
-        for line, then in zip(lines, expected):
-            now = {name: line.get(name) for name in then}
-            if now != then:
-                yield f"it was {then}, and is {now}"
