@@ -19,10 +19,13 @@ released_program(de00d163/program.cc dovetail::edge)
 released_program(de00d163/c_program.c dovetail::c)
 released_program(e9ebbaec/program.cc dovetail::edge)
 released_program(e9ebbaec/c_program.c dovetail::c)
+released_program(f51e1539/program.cc dovetail::edge)
+released_program(f51e1539/c_program.c dovetail::c)
 # With a sanitizer, its runtime must be linked into the program itself.
 if(DOVETAIL_SANITIZE)
   target_link_options(c_program_de00d163 PRIVATE -fsanitize=${DOVETAIL_SANITIZE})
   target_link_options(c_program_e9ebbaec PRIVATE -fsanitize=${DOVETAIL_SANITIZE})
+  target_link_options(c_program_f51e1539 PRIVATE -fsanitize=${DOVETAIL_SANITIZE})
 elseif(TARGET dovetail_python)
   set(with_python --python ${CMAKE_BINARY_DIR}/python)
 endif()
@@ -46,6 +49,15 @@ add_dependencies(process_programs wire_words)
 
 process_test("released: data of earlier releases answers as it did"
              data_test.py STORAGE --cmake ${CMAKE_COMMAND})
+process_test("released: clusters of 0.4.0 answer as they did"
+             clusters_test.py STORAGE --cmake ${CMAKE_COMMAND}
+             killed transfer votes founder)
+process_test("released: backups, exports and unfinished upgrades of 0.4.0 work"
+             clusters_test.py FULL STORAGE --cmake ${CMAKE_COMMAND}
+             stopped redis repository node_backups export
+             unfinished_from_0_3_0 unfinished_from_0_1_1)
+process_test("released: the configuration and the hello are those of 0.4.0"
+             encodings_test.py --cmake ${CMAKE_COMMAND})
 process_test("released: programs and lines of earlier releases work"
              calls_test.py --programs $<TARGET_FILE_DIR:program_5aa9710>
              ${with_python})
@@ -53,13 +65,11 @@ process_test("released: JavaScript programs and edges of earlier releases work"
              js_test.py FULL --cmake ${CMAKE_COMMAND})
 process_test("released: features wait for the end of an upgrade"
              upgrade_test.py)
-process_test("released: nodes of two releases agree on features"
-             upgrade_test.py FULL --mixed)
-process_test("released: a rolling upgrade and downgrade under load lose nothing"
+process_test("released: a rolling upgrade under load loses nothing"
              rolling_upgrade_test.py FULL)
 process_test("released: a full partition recovers by the upgrade alone"
              worn_cluster_test.py OLDER)
-foreach(release 0.1.1 0.2.0)
+foreach(release 0.1.1 0.2.0 0.3.0)
   process_test("released: nodes agree on features with ${release}"
                upgrade_test.py OLDER --mixed --release ${release})
   process_test("released: a rolling upgrade from ${release} and back loses nothing"

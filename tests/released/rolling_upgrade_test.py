@@ -1,16 +1,23 @@
 #!/usr/bin/env python3
-"""Three nodes are upgraded, downgraded and upgraded again under load.
+"""Three nodes are upgraded one at a time under load.
 
   python3 tests/released/rolling_upgrade_test.py --bin build/dev/bin
 
 Clients and edges of both releases write meanwhile, and so do Redis clients.
 Every acknowledged write must be there in the end, once, on identical replicas.
+After each restart, the edges, watches and exports of both releases must get all
+documents from old and new nodes. The cluster must enable its new feature by
+itself, and not before the last node is upgraded.
+
+With a --release before 0.4.0, the nodes are also downgraded and upgraded again,
+`cluster upgrade finish` ends the upgrade, and no documents are read.
 """
 
 import concurrent.futures
 import contextlib
 import functools
 import itertools
+import json
 import os
 import subprocess
 import sys
@@ -23,6 +30,7 @@ import upgrade_test  # noqa: E402
 from wire import RedisCluster, harness  # noqa: E402
 
 WRITES_PER_STEP = 3
+NEW_FEATURE = "protocol-5"
 
 
 class Writer:
@@ -106,39 +114,137 @@ def redis_writer(cluster):
     return Writer("redis", add, read)
 
 
-def roll(cluster, releases, writers, running):
-    def wait_for_writes():
-        goals = [len(one.acknowledged) + WRITES_PER_STEP for one in writers]
-        harness.wait_until(lambda: any(one.done() for one in running) or all(
-            len(one.acknowledged) >= goal for one, goal in zip(writers, goals)),
-            "writes of all clients")
+class Reader:
+    """The programs of one release, which read the bucket `docs`. A node omits
+    documents without an error if it takes a program for one that knows none."""
 
-    for binaries, node in itertools.product(releases, cluster.nodes):
+    def __init__(self, cluster, binaries, release):
+        self.cluster, self.release = cluster, release
+        self.cli = functools.partial(run_cli, binaries, check=True)
+        self.edge = f"{release}-reader"
+        cluster.ca("issue", "edge", self.edge)
+        self.open_edge(cluster.nodes[0])
+        self.cli(f"edge subscribe {self.edge} docs")
+        nodes = ",".join(node.address for node in cluster.nodes)
+        with open(f"{release}.events", "wb") as events:
+            self.watch = subprocess.Popen(
+                ["setpriv", "--pdeathsig", "KILL", f"{binaries}/dovetail",
+                 "--node", nodes, "watch", "docs"],
+                stdout=events, stderr=subprocess.DEVNULL)
+
+    def close(self):
+        self.watch.kill()
+        self.watch.wait()
+
+    def open_edge(self, node):
+        self.cli(f"--node {node.address} edge open {self.edge} "
+                 f"--identity ca/edge-{self.edge}.pem")
+
+    def watched(self):
+        with open(f"{self.release}.events", encoding="utf-8") as events:
+            return keys_in(events.read())
+
+    def require(self, node, keys):
+        """The last of `keys` is new since the previous call."""
+        who = f"the {self.release} program at {node.name}"
+        at = f"--node {node.address}"
+        self.open_edge(node)
+        self.cli(f"edge sync {self.edge}")
+        for command in (f"{at} export docs", f"--edge {self.edge} export docs",
+                        f"{at} watch docs --no-follow --values"):
+            found = keys_in(self.cli(command).stdout)
+            harness.require(found == set(keys), f"{who}: {command}: {found}")
+        # Each release continues from the cursor that the other has saved.
+        resumed = self.cli(f"{at} watch docs --no-follow --cursor-file cursor")
+        harness.require(keys[-1] in keys_in(resumed.stdout),
+                        f"{who} resumes a watch without {keys[-1]}")
+        harness.wait_until(lambda: self.watched() == set(keys),
+                           f"the {self.release} watch to report {keys[-1]}")
+
+
+def keys_in(text):
+    """The last line of a running watch may be incomplete."""
+    lines = map(json.loads, text.split("\n")[:-1])
+    return {line["key"] for line in lines if "key" in line}
+
+
+def read_documents(cluster, readers, keys):
+    """At the node that is upgraded first, and at the last one."""
+    for node, reader in itertools.product(cluster.nodes[::2], readers):
+        keys.append(f"doc{len(keys)}")
+        upgrade_test.expect(cluster, node,
+                            f"json write docs {keys[-1]} {{}} --w all")
+        reader.require(node, keys)
+
+
+def with_new_feature(cluster):
+    return [node.name for node in cluster.nodes if node.running()
+            and NEW_FEATURE in cluster.view(node)["features"]]
+
+
+def stop_node(cluster, node):
+    if node.name == "b":
+        cluster.kill(node)
+    else:
+        node.process.terminate()
+        cluster.wait_stopped(node, harness.limit(30))
+
+
+def upgrade(cluster, old, new, wait_for_writes):
+    with (contextlib.closing(Reader(cluster, old, "old")) as old_reader,
+          contextlib.closing(Reader(cluster, new, "new")) as new_reader):
+        readers, keys = (old_reader, new_reader), []
+        for node in cluster.nodes:
+            wait_for_writes()
+            read_documents(cluster, readers, keys)
+            stop_node(cluster, node)
+            early = with_new_feature(cluster)
+            harness.require(not early, f"{early} have {NEW_FEATURE} before "
+                                       f"{node.name} is upgraded")
+            upgrade_test.restart(cluster, node, new)
+            cluster.wait_until_met()
+        harness.wait_until(
+            lambda: len(with_new_feature(cluster)) == len(cluster.nodes),
+            f"all nodes to enable {NEW_FEATURE}")
         wait_for_writes()
-        if node.name != "b":  # that one is killed
-            node.process.terminate()
-            cluster.wait_stopped(node, harness.limit(30))
+        read_documents(cluster, readers, keys)
+
+
+def upgrade_twice(cluster, old, new, wait_for_writes):
+    for binaries, node in itertools.product((new, old, new), cluster.nodes):
+        wait_for_writes()
+        stop_node(cluster, node)
         upgrade_test.restart(cluster, node, binaries)
         cluster.wait_until_met()
     upgrade_test.expect(cluster, cluster.nodes[0], upgrade_test.FINISH)
     wait_for_writes()
 
 
+def wait_for_more(writers, running):
+    goals = [len(one.acknowledged) + WRITES_PER_STEP for one in writers]
+    harness.wait_until(lambda: any(one.done() for one in running) or all(
+        len(one.acknowledged) >= goal for one, goal in zip(writers, goals)),
+        "writes of all clients")
+
+
 def play(options, directory):
+    is_previous = options.release == previous_release.PREVIOUS
+    roll = upgrade if is_previous else upgrade_twice
     old = previous_release.binaries(options.release)
     new = os.path.abspath(options.bin)
     with (RedisCluster(old, directory, secured=True) as cluster,
           contextlib.chdir(directory),
           concurrent.futures.ThreadPoolExecutor(5) as pool):
         cluster.enable()
-        cluster.run("grant edge/* all b".split(), cluster.nodes[0])
+        for bucket in ("b", "docs"):
+            cluster.run(["grant", "edge/*", "all", bucket], cluster.nodes[0])
         cluster.binaries = new
         writers = [*native_writers(cluster, old, "old"),
                    *native_writers(cluster, new, "new"), redis_writer(cluster)]
         stop = threading.Event()
         running = [pool.submit(one.run, stop) for one in writers]
         try:
-            roll(cluster, (new, old, new), writers, running)
+            roll(cluster, old, new, lambda: wait_for_more(writers, running))
         finally:
             stop.set()
         for one in running:

@@ -3,8 +3,8 @@
 
   python3 tests/released/upgrade_test.py --bin build/dev/bin [--mixed]
 
---mixed runs the cases that need the programs of the previous release, or of
-the one that --release names.
+--mixed runs the cases that need the programs of the release that --release
+names. They include downgrades, so it must be 0.3.0 or earlier.
 """
 
 import os
@@ -283,5 +283,6 @@ def test(options, directory):
 if __name__ == "__main__":
     parser = harness.parser_of(__doc__)
     parser.add_argument("--mixed", action="store_true")
-    previous_release.add_option(parser)
+    parser.add_argument("--release", choices=previous_release.BEFORE_0_4_0,
+                        default="0.3.0")
     sys.exit(harness.run("upgrade", parser, test, "features are as expected"))
