@@ -200,6 +200,42 @@ process_test("real: TLS is turned on and off under load and no call fails"
              secure_test.py FULL TIMED --import $<TARGET_FILE:import_load>)
 process_test("real: start-local and dovetail-bench explain mistakes"
              start_local_test.py)
+# The promises under default settings, through each interface.
+set(through --through exec,http)
+if(TARGET dovetail_python AND NOT DOVETAIL_SANITIZE)
+  set(through --through exec,http,python)
+  process_test("python: a session's increment of a text is refused"
+               text_increment_test.py ${through} session)
+  process_test("js: an overwrite through a lagging node replaces what came before"
+               overwrite_test.py FULL --through js restart stall)
+  process_test("js: a removal that cannot see its target is refused"
+               blind_removal_test.py FULL --through js just_cut_off
+               without_owners unsubscribed)
+  process_test("js: a power failure of a node loses no acknowledged write"
+               power_test.py FULL --through js one_node)
+  process_test("js: a client's writes keep their order, and it reads them"
+               own_writes_test.py FULL --through js)
+  process_test("js: an edge's increment of a text is refused"
+               text_increment_test.py FULL --through js edges)
+endif()
+process_test("real: an overwrite through a lagging node replaces what came before"
+             overwrite_test.py ${through} restart stall)
+process_test("real: a removal that cannot see its target is refused"
+             blind_removal_test.py ${through} retried unsubscribed)
+process_test("real: a network partition refuses blind removals, and no value"
+             blind_removal_test.py ${through} just_cut_off without_owners)
+process_test("real: a power failure loses no acknowledged write"
+             power_test.py STORAGE ${through})
+process_test("real: one client's writes to a key keep their order"
+             own_writes_test.py ${through} order)
+process_test("real: a client reads its own writes in a network partition"
+             own_writes_test.py ${through} reads)
+process_test("real: a planned restart leaves no forwarded write in doubt"
+             clean_stop_test.py --restarts 1)
+process_test("real: three rolling restarts leave no write in doubt"
+             clean_stop_test.py FULL --restarts 9)
+process_test("real: an edge's increment of a text is refused"
+             text_increment_test.py ${through} edges)
 if(DOVETAIL_SANITIZE MATCHES thread)
   add_library(tsan_strings OBJECT tsan_strings.cc)
   target_link_libraries(tsan_strings PRIVATE dovetail_flags)
@@ -221,4 +257,6 @@ if(NOT DOVETAIL_SANITIZE)
                clock_test.py FULL TIMED --shim $<TARGET_FILE:shifted_clock>)
   process_test("real: what expires goes in time, and by no clock that is wrong"
                expiry_test.py TIMED --shim $<TARGET_FILE:shifted_clock>)
+  process_test("real: an overwrite wins although its node lags and has a slow clock"
+               overwrite_test.py --shim $<TARGET_FILE:shifted_clock> slow_clock)
 endif()
