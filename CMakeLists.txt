@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 4.4)
-project(dovetail VERSION 0.4.0 LANGUAGES C CXX)  # C for the probes of packaged configs
+project(dovetail VERSION 0.5.0 LANGUAGES C CXX)  # C for the probes of packaged configs
 
 set(oldest_GNU 16)
 set(oldest_Clang 22)

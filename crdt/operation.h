@@ -172,6 +172,12 @@ inline bool RemovesObject(const Operation& operation) {
           operation.verb == Verb::kReset);
 }
 
+// An increment, which is valid only while the string is an integer.
+inline bool AddsToString(const Operation& operation) {
+  return operation.verb == Verb::kAdd &&
+         operation.target_type() == Type::kString;
+}
+
 // Whether a document's token must keep its entries (json/mutators.h).
 constexpr bool NeedsEntries(Verb verb) {
   return verb == Verb::kPatch || verb == Verb::kRequireUnchanged;

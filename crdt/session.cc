@@ -1,6 +1,7 @@
 #include "crdt/session.h"
 
 #include <algorithm>
+#include <set>
 #include <string>
 
 #include "absl/strings/str_cat.h"
@@ -115,6 +116,23 @@ absl::StatusOr<SessionDelta> BuildSessionDelta(
     absl::FunctionRef<Timestamp(Timestamp)> stamp, Effort effort) {
   CarriedView carried(operations, id.first.actor);
   return BuildSessionDeltaOver(carried, operations, id, stamp, effort);
+}
+
+absl::Status CheckStringAdditions(StateView& state,
+                                  absl::Span<const Operation> operations,
+                                  const OperationId& id) {
+  std::set<ObjectId> added_to;
+  for (const Operation& one : operations) {
+    if (AddsToString(one)) added_to.insert(one.object);
+  }
+  if (added_to.empty()) return absl::OkStatus();
+  std::vector<Operation> relevant;
+  for (const Operation& one : operations) {
+    if (added_to.contains(one.object)) relevant.push_back(one);
+  }
+  return BuildSessionDeltaOver(state, relevant, id,
+                               [&id](Timestamp) { return id.stamp; })
+      .status();
 }
 
 absl::Status ResolvePatches(std::vector<Operation>& operations,

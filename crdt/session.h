@@ -77,6 +77,12 @@ absl::StatusOr<SessionDelta> BuildSessionDeltaOver(
     const OperationId& id, absl::FunctionRef<Timestamp(Timestamp)> stamp,
     Effort effort = Effort::kAny);
 
+// A session's delta is built without the text that it adds to, so this makes a
+// dry run over `state`. Errors: as of AddToString.
+absl::Status CheckStringAdditions(StateView& state,
+                                  absl::Span<const Operation> operations,
+                                  const OperationId& id);
+
 // Turns each kPatch into a kEdit: against its token, or else against its object
 // in `documents` as the operations before it leave that. All other operations
 // must be final, since their events decide the dots that a later patch names.

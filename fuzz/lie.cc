@@ -188,6 +188,7 @@ class Bender {
   void Bend(replica::FoldMessage& it) {
     Bend(it.folds.empty() ? it.wanted : it.folds.front().events);
   }
+  void Bend(replica::StopNotice& it) { Bend(it.is_answer); }
   void Bend(BaseUnknown& it) { Bend(it.base); }
   void Bend(CommandMessage& it) { Bend(it.bytes); }
   void Bend(Summary& it) {

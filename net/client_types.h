@@ -64,7 +64,8 @@ struct Hello {
   uint64_t epoch = 0;       // of the ring it goes by
   uint64_t time_ms = 0;     // by the clocks of most nodes; 0: it does not know
   std::optional<EdgeInfo> edge = std::nullopt;  // if asked for
-  uint64_t own_time_ms = 0;  // by its own clock; 0: an older node
+  uint64_t own_time_ms = 0;   // by its own clock; 0: an older node
+  bool orders_writes = true;  // of one call to one key; false: an older node
 };
 
 struct MemberStatus {

@@ -143,6 +143,7 @@ set(only_for_nodes
   requests/bucket_defaults.cc
   requests/decommission_guard.cc
   requests/deferred_acks.cc
+  requests/conflicts.cc
   requests/corrections.cc
   requests/digest_read.cc
   requests/event_search.cc
@@ -158,7 +159,10 @@ set(only_for_nodes
   requests/list_quorum.cc
   requests/list_session.cc
   requests/offline_write.cc
+  requests/no_op_check.cc
   requests/read_coordinator.cc
+  requests/read_first.cc
+  requests/read_removal.cc
   requests/read_moving.cc
   requests/read_pages.cc
   requests/read_session.cc
@@ -168,12 +172,14 @@ set(only_for_nodes
   requests/replica_set.cc
   requests/sealer.cc
   requests/session_wait.cc
+  requests/stop_notices.cc
   requests/stuck_follows.cc
   requests/token_wait.cc
   requests/unfolded_events.cc
   requests/upload_expiry.cc
   requests/write_coordinator.cc
   requests/write_intake.cc
+  requests/write_job.cc
   shard/abridger.cc
   shard/dry_run.cc
   shard/prefetch_planner.cc

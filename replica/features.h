@@ -59,6 +59,7 @@ enum class Feature : uint8_t {
   kSchemas = 38,  // ClusterConfig::schemas; WriteRequest::subject in a Forward
   kBackupPermission = 39,  // Right::kBackup in ClusterConfig::rights
   kAudit = 40,             // BucketProperty::kAudit
+  kProtocol5 = 41,         // all that release 0.5.0 adds (docs/formats.md)
 };
 
 enum class Activation : uint8_t {
@@ -67,6 +68,9 @@ enum class Activation : uint8_t {
   kByDefault,
   // Cluster-wide, and changes behaviour: enabled by a command of its own.
   kOptIn,
+  // Cluster-wide: enabled without a command, once the default features are and
+  // all members have announced it.
+  kAutomatic,
 };
 
 struct FeatureRow {
@@ -117,6 +121,7 @@ inline constexpr FeatureRow kFeatureTable[] = {
     {Feature::kSchemas, "schemas", Activation::kByDefault},
     {Feature::kBackupPermission, "backup-permission", Activation::kByDefault},
     {Feature::kAudit, "audit", Activation::kByDefault},
+    {Feature::kProtocol5, "protocol-5", Activation::kAutomatic},
 };
 
 class FeatureSet {
@@ -173,6 +178,8 @@ class FeatureSet {
 // What a new cluster has, and `cluster upgrade finish` enables.
 inline constexpr FeatureSet kDefaultFeatures =
     FeatureSet::With(Activation::kByDefault);
+inline constexpr FeatureSet kAutomaticFeatures =
+    FeatureSet::With(Activation::kAutomatic);
 // What `cluster enable-redis` enables.
 inline constexpr FeatureSet kRedisFeatures = {Feature::kRedis, Feature::kLists,
                                               Feature::kHll};

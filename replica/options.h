@@ -266,6 +266,9 @@ struct ShardOptions {
   // A leaf with more counter entries of clients stores each in a row of its own
   // (crdt/wide_leaf.h).
   size_t narrow_entries_max = 64;
+
+  // Of writes for which neither the request nor the bucket sets one.
+  Durability durability_default = Durability::kFsync;
 };
 
 }  // namespace dovetail::replica

@@ -70,7 +70,7 @@ struct RequestOptions {
   Level read;   // R
   Level write;  // W
   Quorums quorums = Quorums::kDefault;
-  // Unsaid: as the bucket says, else kWal.
+  // Unsaid: as the bucket says, else ShardOptions::durability_default.
   std::optional<Durability> durability = std::nullopt;
   // From arrival; zero: as the bucket says, else
   // ShardOptions::request_timeout_default.
@@ -123,6 +123,24 @@ enum class EventSearch : uint8_t {
   kAskedAllOwners,  // and it has all that they had
 };
 
+// How a write without a token comes to replace the acknowledged writes that its
+// coordinator has missed (requests/read_first.h).
+struct Observation {
+  enum class Overwrites : uint8_t {
+    kUnchecked,
+    kReadFirst,
+    kReported,  // the replicas name what it has missed (requests/conflicts.h)
+  };
+  enum class IfUnchanged : uint8_t {
+    kSucceed,
+    kConfirm,  // requests/no_op_check.h
+    kRefuse,   // too few owners were read to tell that nothing is there
+  };
+  Overwrites overwrites = Overwrites::kUnchecked;
+  IfUnchanged if_unchanged = IfUnchanged::kSucceed;
+  std::vector<NodeId> stand_ins = {};  // that answered its read
+};
+
 // One operation, or several as one atomic batch on one partition.
 struct WriteRequest {
   std::vector<crdt::Operation> operations;
@@ -141,6 +159,10 @@ struct WriteRequest {
   // The encoded subject of an end user. The gate sets it with `author`.
   std::string subject = {};
   EventSearch search = EventSearch::kNone;  // as `expiry`
+  Observation observation = {};             // as `expiry`
+  // If its call has another write to one of its keys, the number that the host
+  // gave that call. Such writes take effect in order. Clients cannot send one.
+  uint64_t pipeline = 0;
 };
 
 struct ReadRequest {
@@ -199,7 +221,8 @@ struct Receipt {
   // Acknowledged (writes) or answered (reads) when the reply was made, in order
   // of arrival: the coordinator first, unless it has handed its copy over.
   std::vector<NodeId> nodes;
-  // Those of them that own nothing of the partition and stood in for an owner.
+  // Those of them that own nothing of the partition and stood in for an owner,
+  // and any that did so in the read before a write.
   std::vector<NodeId> stand_ins;
   uint32_t required = 0;  // the R or W that was asked for, resolved
   Durability durability = Durability::kWal;
@@ -224,6 +247,9 @@ struct WriteReply {
   // Of a write with an id: the entries of documents that came after the removal
   // of their parents, as offsets from its first event.
   std::vector<uint32_t> lost_entries = {};
+  // From its first event to its last; empty if it changed nothing. A replica
+  // that has applied these shows the write.
+  crdt::DotRun events = {};
 };
 
 struct ReadReply {

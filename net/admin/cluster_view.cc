@@ -432,8 +432,8 @@ void RefreshPlan(const replica::Cluster& cluster, PlanView& view) {
 
 void AddDetails(const replica::Cluster& cluster, ClusterView& view) {
   const replica::FeatureSet enabled = EnabledFeatures(cluster.config());
-  const replica::FeatureSet pending =
-      replica::kDefaultFeatures.Without(enabled);
+  replica::FeatureSet pending = replica::kDefaultFeatures.Without(enabled);
+  if (pending.empty()) pending = replica::kAutomaticFeatures.Without(enabled);
   view.warnings = WarningsOf(cluster);
   WarnOfMovedMembers(cluster, view.warnings);
   view.features = enabled.Names();

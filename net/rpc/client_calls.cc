@@ -7,6 +7,7 @@
 #include <utility>
 #include <variant>
 
+#include "absl/container/flat_hash_map.h"
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
@@ -47,6 +48,27 @@ void HideObserved(ClientResult& result) {
   auto& reply = std::get<replica::WriteReply>(*result);
   std::fill(reply.not_observed.begin(), reply.not_observed.end(), false);
   reply.too_late.clear();
+  reply.events = {};
+}
+
+// Sets WriteRequest::pipeline. A write with an id acts only on what it carries,
+// so its order does not matter.
+void MarkPipeline(ExecuteCall& call, uint64_t number) {
+  if (call.operations.size() < 2) return;
+  using Key = std::pair<absl::string_view, absl::string_view>;
+  absl::flat_hash_map<Key, replica::WriteRequest*> first_writes;
+  for (auto& one : call.operations) {
+    auto* const write =
+        one.ok() ? std::get_if<replica::WriteRequest>(&*one) : nullptr;
+    if (write == nullptr || write->id) continue;
+    if (first_writes.empty()) first_writes.reserve(call.operations.size());
+    for (const crdt::Operation& mutation : write->operations) {
+      const Key key(mutation.object.bucket, mutation.object.key);
+      replica::WriteRequest* const first =
+          first_writes.try_emplace(key, write).first->second;
+      if (first != write) first->pipeline = write->pipeline = number;
+    }
+  }
 }
 
 }  // namespace
@@ -99,6 +121,7 @@ ClientRequest ClientCalls::NewRequest(const std::shared_ptr<Call>& call,
 kj::Promise<std::vector<ClientResult>> ClientCalls::Execute(
     Allowed<ExecuteCall> allowed, std::shared_ptr<CallSource> source) {
   ExecuteCall call = *std::move(allowed);
+  MarkPipeline(call, next_id_++);
   auto begun = std::make_shared<Call>(call.options, *source);
   const size_t count = call.operations.size();
   begun->results.resize(count);

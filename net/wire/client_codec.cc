@@ -251,6 +251,9 @@ void EncodeWriteReply(const replica::WriteReply& reply,
     not_observed.set(i, reply.not_observed[i]);
   }
   out.setDeltas(reply.deltas);
+  out.setEventCount(reply.events.count);
+  out.setEventActor(crdt::ActorBits(reply.events.actor));
+  out.setFirstEvent(reply.events.first);
   if (!reply.too_late.empty()) {
     out.setTooLate(kj::arrayPtr(reply.too_late.data(), reply.too_late.size()));
   }
@@ -314,6 +317,7 @@ void EncodeOptions(const replica::RequestOptions& options,
   out.setDurability(
       net::AsWire(options.durability.value_or(replica::Durability::kWal)));
   out.setDurabilityUnsaid(!options.durability.has_value());
+  out.setWalSaid(options.durability == replica::Durability::kWal);
   out.setTimeoutMs(TimeoutMs(options.timeout));
   if (options.timeout_max != absl::InfiniteDuration())
     out.setTimeoutMaxMs(TimeoutMs(options.timeout_max));
@@ -454,6 +458,7 @@ void EncodeHello(const Hello& hello, wire::HelloReply::Builder out) {
   out.setEpoch(hello.epoch);
   out.setTimeMs(hello.time_ms);
   out.setOwnTimeMs(hello.own_time_ms);
+  out.setOrdersWrites(hello.orders_writes);
   if (!hello.edge) return;
   auto edge = out.initEdge();
   edge.setCluster(AsText(hello.edge->cluster));

@@ -318,7 +318,7 @@ absl::StatusOr<replica::RequestOptions> DecodeOptions(
   replica::RequestOptions out;
   DOVETAIL_ASSIGN_OR_RETURN(out.read, DecodeLevel(in.getR()));
   DOVETAIL_ASSIGN_OR_RETURN(out.write, DecodeLevel(in.getW()));
-  if (!in.getDurabilityUnsaid()) {
+  if (in.getWalSaid() || in.getDurability() != wire::Durability::WAL) {
     DOVETAIL_ASSIGN_OR_RETURN(out.durability,
                               DecodeDurability(in.getDurability()));
   }
@@ -378,6 +378,12 @@ absl::StatusOr<replica::WriteReply> DecodeWriteReply(
     out.not_observed.push_back(not_observed);
   }
   out.deltas = in.getDeltas();
+  if (in.getEventCount() != 0) {
+    out.events = {crdt::ActorId{in.getEventActor()}, in.getFirstEvent(),
+                  in.getEventCount()};
+    if (out.events.first == 0 || out.events.last() < out.events.first)
+      return absl::InvalidArgumentError("the events of a write are invalid");
+  }
   for (const uint32_t index : in.getTooLate()) out.too_late.push_back(index);
   DecodeEditReport(in, out);
   DOVETAIL_RETURN_IF_ERROR(DecodeSession(in, out.session));
@@ -443,7 +449,6 @@ absl::StatusOr<ExecuteCall> DecodeExecute(wire::ExecuteRequest::Reader in) {
                        count, crdt::kOperationsPerCallMax);
     }
     DOVETAIL_ASSIGN_OR_RETURN(out.options, DecodeOptions(in.getOptions()));
-    if (!in.hasOptions()) out.options.durability.reset();
     out.operations.reserve(operations.size());
     size_t sound = 0;
     for (wire::Operation::Reader item : operations) {

@@ -51,6 +51,7 @@ absl::StatusOr<Hello> DecodeHello(wire::HelloReply::Reader in) {
     out.epoch = in.getEpoch();
     out.time_ms = in.getTimeMs();
     out.own_time_ms = in.getOwnTimeMs();
+    out.orders_writes = in.getOrdersWrites();
     if (!in.hasEdge()) return out;
     const auto given = in.getEdge();
     EdgeInfo& edge = out.edge.emplace();

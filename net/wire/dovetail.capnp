@@ -26,8 +26,9 @@ interface Dovetail {
   # First call of a connection; it may be pipelined with those that follow.
   hello @0 HelloRequest -> HelloReply;
 
-  # Runs the operations independently of each other (but for what is inside
-  # one batch) and answers when all are decided: results in the same order.
+  # Runs the operations and answers when all are decided: results in the same
+  # order. Each succeeds or fails by itself. The writes to one key that succeed
+  # take effect in the order of the list, if all or none of them have conditions.
   execute @1 Operations.ExecuteRequest -> Operations.ExecuteReply;
 
   # One page of the objects of a bucket, in order of key and type, as R replicas
@@ -116,6 +117,7 @@ struct HelloReply {
   timeMs @7 :UInt64;
   edge @8 :EdgeInfo;  # null unless asked for, and from earlier releases
   ownTimeMs @9 :UInt64;  # by the node's own clock; 0 from earlier releases
+  ordersWrites @10 :Bool;  # as `execute` says; false from earlier releases
 }
 
 struct EdgeInfo {

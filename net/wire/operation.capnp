@@ -62,18 +62,20 @@ struct RingStamp {
 struct Options {
   r @0 :Level;  # replicas that must answer a read
   w @1 :Level;  # replicas that must acknowledge a write
-  durability @2 :Durability;
+  durability @2 :Durability;  # `wal` counts only together with `walSaid`
   timeoutMs @3 :UInt32;  # from arrival at the node; 0: unsaid
   quorums @4 :Quorums;
   # The asked node coordinates whatever it is to the partition, and what it
   # holds is an answer even if it is no owner: for inspecting replicas.
   here @5 :Bool;
-  # `durability` is not said; it is then `wal`, for nodes that do not know this
-  # field. Clients that do not know it say one always.
+  # Only nodes before 0.5.0 read it: `durability` is not said.
   durabilityUnsaid @6 :Bool;
   # Caps the timeout, also that of the bucket or the node: how long the client
   # will still wait. 0: no cap. Nodes before 0.3.0 ignore it.
   timeoutMaxMs @7 :UInt32;
+  # `wal` is meant. It is the zero of its enum, so a client that sets any other
+  # option would otherwise give up durability without knowing.
+  walSaid @8 :Bool;
 }
 
 struct Level {
@@ -282,7 +284,7 @@ struct Receipt {
   nodes @0 :List(UInt64);  # in order of arrival; see replica/request.h
   required @1 :UInt32;     # R or W, resolved
   durability @2 :Durability;
-  standIns @3 :List(UInt64);  # those of `nodes` that own nothing of it
+  standIns @3 :List(UInt64);  # fallback nodes that took part
 }
 
 struct WriteResult {
@@ -295,6 +297,11 @@ struct WriteResult {
   # Of an offline write: the mutations whose objects expired before it arrived.
   tooLate @4 :List(UInt32);
   edits @5 :EditReport;  # null unless it edits json documents
+  # Its events, for a client that checks whether a later read shows them: so many
+  # of that actor, from that counter on. 0 if none, and from nodes before 0.5.0.
+  eventCount @6 :UInt64;
+  eventActor @7 :UInt64;
+  firstEvent @8 :UInt64;
 }
 
 struct EditReport {

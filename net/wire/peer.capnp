@@ -123,6 +123,7 @@ struct PeerMessage {
       relayTo @128 :List(UInt64);  # nodes
       relayed @129 :Bool;
       coordinator @130 :UInt64;  # with `relayed`
+      wantsConflicts @146 :Bool;  # only with the feature `protocol-5`
     }
     ack :group {
       events @3 :DotRun;
@@ -130,6 +131,7 @@ struct PeerMessage {
       epoch @67 :UInt64;
       ringHigh @72 :UInt64;  # with `epoch`: the ring that the sender goes by
       ringLow @73 :UInt64;
+      conflicts @147 :List(Data);  # observed tokens, if they were wanted
     }
     refuse :group {
       events @5 :DotRun;
@@ -252,6 +254,10 @@ struct PeerMessage {
       author @117 :UInt64;  # of a write (replica/ids.h)
       hops @141 :UInt8;  # of one with conditions, this one included
       subject @145 :Data;  # of an end user's write; only with `schemas`
+      # Of a write whose call has others to the same key. It is taken only after
+      # the one with the number `after`, unless that is 0.
+      pipeline @148 :UInt64;
+      after @149 :UInt64;
     }
     forwarded :group {
       ticket @51 :ReadTicket;
@@ -315,6 +321,7 @@ struct PeerMessage {
       wanted @126 :Data;  # an event set
       folds @127 :List(Fold);
     }
+    stopNotice @150 :Bool;  # true: the answer; only with `protocol-5`
   }
 }
 

@@ -211,6 +211,7 @@ struct BodyEncoder {
     auto body = out.initReplicate();
     body.setDelta(AsData(m.delta));
     body.setSync(m.sync);
+    body.setWantsConflicts(m.wants_conflicts);
     if (m.coordinator) {
       body.setRelayed(true);
       body.setCoordinator(Index(*m.coordinator));
@@ -225,6 +226,10 @@ struct BodyEncoder {
     Encode(m.events, body.initEvents());
     body.setSynced(m.synced);
     EncodeRing(m.ring, body);
+    if (m.conflicts.empty()) return;
+    auto tokens = body.initConflicts(static_cast<unsigned>(m.conflicts.size()));
+    for (unsigned i = 0; i < tokens.size(); ++i)
+      tokens.set(i, AsData(m.conflicts[i].Encode()));
   }
   void operator()(const replica::Refuse& m) {
     auto body = out.initRefuse();
@@ -367,6 +372,8 @@ struct BodyEncoder {
     if (const auto* write = std::get_if<replica::WriteRequest>(&m.body)) {
       body.setAuthor(static_cast<uint64_t>(write->author));
       body.setHops(write->hops);
+      body.setPipeline(write->pipeline);
+      body.setAfter(m.after);
       if (!write->subject.empty()) body.setSubject(AsData(write->subject));
     }
     const ClientOperation operation = std::visit(
@@ -431,6 +438,9 @@ struct BodyEncoder {
       Encode(m.folds[i].name, list[i].initName());
       list[i].setEvents(AsData(m.folds[i].events.Encode()));
     }
+  }
+  void operator()(const replica::StopNotice& m) {
+    out.setStopNotice(m.is_answer);
   }
   void operator()(const replica::BaseUnknown& m) {
     auto body = out.initBaseUnknown();

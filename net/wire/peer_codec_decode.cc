@@ -420,6 +420,8 @@ absl::StatusOr<decltype(Message::body)> DecodeBody(
       DOVETAIL_ASSIGN_OR_RETURN(ack.events, DecodeRun(in.getAck().getEvents()));
       ack.synced = in.getAck().getSynced();
       ack.ring = DecodeRing(in.getAck());
+      DOVETAIL_ASSIGN_OR_RETURN(ack.conflicts,
+                                peer_parts::DecodeConflicts(in.getAck()));
       return ack;
     }
     case peer_wire::PeerMessage::REFUSE:
@@ -466,6 +468,8 @@ absl::StatusOr<decltype(Message::body)> DecodeBody(
     }
     case peer_wire::PeerMessage::FOLDS:
       return peer_parts::DecodeFolds(in.getFolds());
+    case peer_wire::PeerMessage::STOP_NOTICE:
+      return replica::StopNotice{in.getStopNotice()};
     case peer_wire::PeerMessage::BASE_UNKNOWN:
       return peer_parts::DecodeBaseUnknown(in.getBaseUnknown());
   }

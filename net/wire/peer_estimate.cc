@@ -41,7 +41,13 @@ struct BlobBytes {
   size_t operator()(const replica::Replicate& m) {
     return m.delta.size() + sizeof(replica::NodeId) * m.relay_to.size();
   }
-  size_t operator()(const replica::Ack&) { return 0; }
+  size_t operator()(const replica::StopNotice&) { return 0; }
+  size_t operator()(const replica::Ack& m) {
+    size_t bytes = 0;
+    for (const crdt::ObservedToken& token : m.conflicts)
+      bytes += token.Encode().size() + 16;
+    return bytes;
+  }
   size_t operator()(const replica::Refuse& m) {
     return m.reason.message().size();
   }

@@ -33,6 +33,8 @@ absl::StatusOr<replica::Forward> DecodeForward(
   if (auto* write = std::get_if<replica::WriteRequest>(&operation)) {
     write->author = replica::AuthorId{in.getAuthor()};
     write->hops = in.getHops();
+    write->pipeline = in.getPipeline();
+    forward.after = in.getAfter();
     DOVETAIL_ASSIGN_OR_RETURN(
         write->subject,
         DecodeBytes(in.getSubject(), "a subject", crdt::kKeyBytesMax));

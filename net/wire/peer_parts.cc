@@ -189,6 +189,7 @@ absl::StatusOr<replica::Replicate> DecodeReplicate(
   replica::Replicate replicate;
   DOVETAIL_ASSIGN_OR_RETURN(replicate.delta, DecodeDelta(in.getDelta()));
   replicate.sync = in.getSync();
+  replicate.wants_conflicts = in.getWantsConflicts();
   if (in.getRelayed())
     replicate.coordinator = replica::NodeId{in.getCoordinator()};
   if (!in.hasRelayTo()) return replicate;
@@ -198,6 +199,19 @@ absl::StatusOr<replica::Replicate> DecodeReplicate(
   for (const uint64_t node : nodes)
     replicate.relay_to.push_back(replica::NodeId{node});
   return replicate;
+}
+
+absl::StatusOr<std::vector<crdt::ObservedToken>> DecodeConflicts(
+    peer_wire::PeerMessage::Ack::Reader in) {
+  std::vector<crdt::ObservedToken> conflicts;
+  if (!in.hasConflicts()) return conflicts;
+  if (in.getConflicts().size() > crdt::kOperationsPerBatchMax)
+    return Malformed("an acknowledgement has conflicts of too many objects");
+  for (const capnp::Data::Reader bytes : in.getConflicts()) {
+    DOVETAIL_ASSIGN_OR_RETURN(conflicts.emplace_back(),
+                              crdt::ObservedToken::Decode(AsView(bytes)));
+  }
+  return conflicts;
 }
 
 absl::StatusOr<replica::Refuse> DecodeRefuse(

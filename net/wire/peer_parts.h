@@ -60,6 +60,8 @@ absl::StatusOr<replica::BaseUnknown> DecodeBaseUnknown(
 absl::StatusOr<std::string> DecodeDelta(capnp::Data::Reader in);
 absl::StatusOr<replica::Replicate> DecodeReplicate(
     peer_wire::PeerMessage::Replicate::Reader in);
+absl::StatusOr<std::vector<crdt::ObservedToken>> DecodeConflicts(
+    peer_wire::PeerMessage::Ack::Reader in);
 absl::StatusOr<replica::Refuse> DecodeRefuse(
     peer_wire::PeerMessage::Refuse::Reader in);
 absl::StatusOr<replica::FoldMessage> DecodeFolds(

@@ -90,6 +90,7 @@ OriginIds Announcements::OriginIdsOf(const RingSpec& ring) const {
 FeatureSet Announcements::FoundingFeatures(const RingSpec& ring) const {
   if (IsExistingCluster(ring)) return {};
   FeatureSet features = kDefaultFeatures;
+  features.Add(kAutomaticFeatures);
   for (const RingMember& member : ring.members) {
     if (!Of(member.id)) return {};
     features = features.Without(MissingAt(member.id, features));

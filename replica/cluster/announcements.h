@@ -54,8 +54,8 @@ class Announcements {
   bool AllHave(Feature feature) const;
   // Whether `ring` is known to belong to a cluster that existed before.
   bool IsExistingCluster(const RingSpec& ring) const;
-  // The default features that all members of a new cluster support. Empty until
-  // all have been heard from, and in an existing cluster.
+  // The default and automatic features that all members of a new cluster
+  // support. Empty until all have been heard from, and in an existing cluster.
   FeatureSet FoundingFeatures(const RingSpec& ring) const;
 
   // The nonces of the first few members.

@@ -273,6 +273,7 @@ void Cluster::HandleTimers(absl::Duration now) {
     if (talk.connected && !talk.admitted) AskForConfig(peer, 0, now);
   }
   Drain(now);
+  EnableAutomaticFeatures(now);
   voting_.HandleTimers(now);
 }
 

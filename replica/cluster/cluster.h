@@ -282,6 +282,7 @@ class Cluster {
   void SendVote(NodeId to, std::string bytes);
   void OnChanged(bool new_ring, std::optional<NodeId> but, absl::Duration now);
   void TellFeatures();
+  void EnableAutomaticFeatures(absl::Duration now);
   // Resigns as a founder, or gives a new cluster its origin and features.
   // Returns whether config_ has changed.
   bool UpdateFounding();

@@ -20,7 +20,17 @@ absl::Status Cluster::Enable(FeatureSet features, absl::Duration now) {
   if (features.Has(Feature::kOrigin) && !config_.origin) CreateOrigin(0);
   EnableFeatures(config_, features);
   OnChanged(/*new_ring=*/false, std::nullopt, now);
+  EnableAutomaticFeatures(now);
   return absl::OkStatus();
+}
+
+void Cluster::EnableAutomaticFeatures(absl::Duration now) {
+  const FeatureSet pending = kAutomaticFeatures.Without(told_features_);
+  if (pending.empty() || !kDefaultFeatures.Without(told_features_).empty() ||
+      !CheckSupported(pending).ok())
+    return;
+  EnableFeatures(config_, pending);
+  OnChanged(/*new_ring=*/false, std::nullopt, now);
 }
 
 absl::Status Cluster::CheckSupported(FeatureSet features) const {

@@ -59,6 +59,8 @@ void ConditionalWrites::Start(ClientRequest request, PartitionId partition) {
       !room.ok())
     return core_.Reply(request.id, std::move(room));
   request.options.quorums = Quorums::kStrict;
+  // A claim that a power failure took back could be granted again.
+  request.options.durability = Durability::kFsync;
   Route({std::move(request), core_.steady}, partition);
 }
 
@@ -84,7 +86,9 @@ void ConditionalWrites::Route(HeldBatch batch, PartitionId partition) {
                                         absl::StrCat(home.status().message(),
                                                      "; nothing was written")));
   }
-  if (!home.ok() || !*home) {
+  // It does not overtake those that wait: they may be of the same call.
+  if (!home.ok() || !*home || forwards_.IsStopping(**home, partition) ||
+      (batch.write().pipeline != 0 && homeless_.contains(partition))) {
     homeless_[partition].push_back(std::move(batch));
     return Tick();
   }

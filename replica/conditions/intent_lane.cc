@@ -176,6 +176,7 @@ absl::Status IntentLane::Propose(crdt::EventSet events) {
   RequestOptions options;
   options.write = Level::Quorum();
   options.quorums = Quorums::kStrict;
+  options.durability = Durability::kFsync;
   options.timeout = core_.options.request_timeout_default;
   intent_write_ = RequestOf(RequestOwner::kIntents,
                             uint64_t{Index(partition_)} << 32 |

@@ -22,6 +22,7 @@
 #include "replica/hash.h"
 #include "replica/maybe.h"
 #include "replica/partition/persisted.h"
+#include "replica/store/removals.h"
 
 namespace dovetail::replica {
 namespace {
@@ -40,20 +41,6 @@ absl::Status CheckGivenToken(const crdt::ObservedToken& token) {
     }
   }
   return crdt::ObservedToken::Decode(token.Encode()).status();
-}
-
-// A session's delta is built without the text that it adds to, so a dry run
-// over the rows has to find what a node would refuse.
-absl::Status CheckStringAdditions(
-    crdt::StateView& rows, const std::vector<crdt::Operation>& operations,
-    const crdt::OperationId& id) {
-  const auto adds_to_string = [](const crdt::Operation& one) {
-    return AddsToCounter(one) && one.target_type() == crdt::Type::kString;
-  };
-  if (std::ranges::none_of(operations, adds_to_string)) return absl::OkStatus();
-  return crdt::BuildSessionDeltaOver(rows, operations, id,
-                                     [&](crdt::Timestamp) { return id.stamp; })
-      .status();
 }
 
 absl::StatusOr<Observed> ObserveWithNevers(ObjectRows& rows,
@@ -270,7 +257,7 @@ absl::Status Mirror::TryStep(LocalWrite& write, uint64_t wall_ms) {
   made.operations = std::move(observed.operations);
   OwnEntries own(storage_, writer_->actor);
   DOVETAIL_RETURN_IF_ERROR(
-      CheckStringAdditions(rows_.objects(), write.operations, made.id));
+      crdt::CheckStringAdditions(rows_.objects(), write.operations, made.id));
   DOVETAIL_ASSIGN_OR_RETURN(
       const crdt::SessionDelta built,
       Build(made, write.applies_default_ttl, own, numbering.increments));
@@ -281,6 +268,8 @@ absl::Status Mirror::TryStep(LocalWrite& write, uint64_t wall_ms) {
   }
   DOVETAIL_RETURN_IF_ERROR(
       IgnoreRemovalsOfNever(rows_.objects(), write.operations, not_observed));
+  if (!built.delta && write.reply.deltas == 0)
+    DOVETAIL_RETURN_IF_ERROR(CheckNothingToRemove(write.operations));
   write.done = !observed.more_after;
   const bool synced = write.done && write.durability == Durability::kFsync;
   if (built.delta) {
@@ -389,6 +378,22 @@ absl::Status Mirror::QualifyPatchError(
   return absl::UnavailableError(absl::StrCat(
       error.message(),
       " on this edge, which has not downloaded it; subscribe to it and sync"));
+}
+
+absl::Status Mirror::CheckNothingToRemove(
+    const std::vector<crdt::Operation>& operations) const {
+  for (const crdt::Operation& one : operations) {
+    const Held held = subscriptions_.HeldOf(one.object);
+    if (one.observed || !IsRemoval(one) || held == Held::kWhole ||
+        DOVETAIL_MUTANT("edge: removes nothing of what it has not downloaded"))
+      continue;
+    return absl::FailedPreconditionError(absl::StrCat(
+        crdt::ToString(one.object),
+        ": this edge has not downloaded it, so it cannot tell what to remove; "
+        "nothing was written. ",
+        held == Held::kNotHeld ? "Subscribe to it and sync" : "Sync first"));
+  }
+  return absl::OkStatus();
 }
 
 absl::Status Mirror::CheckTargets(const crdt::DotRun& events,

@@ -58,7 +58,7 @@ struct MirrorOptions {
 // One operation or one atomic batch on its way through Mirror::Step.
 struct LocalWrite {
   std::vector<crdt::Operation> operations;
-  Durability durability = Durability::kWal;
+  Durability durability = Durability::kFsync;
   // Otherwise the coordinator does, counting from the write's arrival.
   bool applies_default_ttl = true;
 
@@ -144,6 +144,10 @@ class Mirror {
   // Drops rows of an object of `write` that has expired; false if none has.
   absl::StatusOr<bool> DropExpired(LocalWrite& write, uint64_t wall_ms);
   absl::Status DropPart(const crdt::ObjectId& object, crdt::Path& after);
+  // For a write that has changed nothing. FailedPrecondition if it removes from
+  // an object of which the cluster may have more.
+  absl::Status CheckNothingToRemove(
+      const std::vector<crdt::Operation>& operations) const;
   // Completes `made`, and builds its delta. `not_observed` is of the operations
   // that it had before.
   absl::StatusOr<crdt::SessionDelta> Build(

@@ -116,6 +116,7 @@ Partition::Partition(PartitionId id, uint32_t partitions, crdt::ActorId actor,
 absl::StatusOr<ApplyOutcome> Partition::Apply(const crdt::Delta& delta,
                                               absl::string_view encoded) {
   DOVETAIL_RETURN_IF_ERROR(state_.Allows(Use::kHold));
+  has_kept_other_entries_ = false;
   DOVETAIL_ASSIGN_OR_RETURN(const bool overlaps,
                             applied().Intersects(delta.events));
   if (overlaps && applied().Covers(delta.events)) {
@@ -236,7 +237,9 @@ absl::Status Partition::ApplyLeaf(const crdt::DotRun& events,
                       wide || rows_.objects().ShouldBeWide(mine));
     }
     if (crdt::IsDocument(leaf))
-      return DocumentAt(row_key).Collect(mine, their_context);
+      DOVETAIL_RETURN_IF_ERROR(
+          DocumentAt(row_key).Collect(mine, their_context));
+    has_kept_other_entries_ |= mine.size() > leaf.store.size();
     return absl::OkStatus();
   };
   // It belongs to the values: these may have been removed here already.

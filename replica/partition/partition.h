@@ -180,6 +180,8 @@ class Partition {
   // Feature::kWriteTimes.
   void RecordWriteTimes(bool enabled) { records_write_times_ = enabled; }
   bool records_write_times() const { return records_write_times_; }
+  // Whether the last Apply() left other entries beside its own in some leaf.
+  bool has_kept_other_entries() const { return has_kept_other_entries_; }
   // A backup is being restored (cluster/restore_table.h).
   void SetRestoring(bool restoring) { restoring_ = restoring; }
   bool restoring() const { return restoring_; }
@@ -346,6 +348,7 @@ class Partition {
   std::optional<Tenure> tenure_;
   bool tenure_changed_ = false;
   bool records_write_times_ = false;
+  bool has_kept_other_entries_ = false;
   bool restoring_ = false;
 };
 

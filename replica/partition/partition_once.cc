@@ -48,6 +48,16 @@ absl::Status AsRefusal(const absl::Status& no_room) {
       "the write and make it again"));
 }
 
+// An increment of a text would be stored, but never shown.
+absl::Status CheckIncrements(Partition& partition,
+                             absl::Span<const crdt::Operation> operations,
+                             const crdt::OperationId& id) {
+  absl::Status status =
+      crdt::CheckStringAdditions(partition.rows().objects(), operations, id);
+  partition.Note(status);
+  return status;
+}
+
 }  // namespace
 
 absl::StatusOr<MutateOutcome> Partition::MutateOnce(
@@ -96,13 +106,13 @@ absl::StatusOr<MutateOutcome> Partition::MutateOnce(
     // What is here is no business of the client's delta.
     DOVETAIL_ASSIGN_OR_RETURN(const Expired expired,
                               ExpiredIn(operations, clock));
-    if (expired.large) {
+    if (expired.large)
       return RemovePart(*expired.large, clock.expired_after, stamp);
-    }
     if (!expired.small.empty()) {
       DOVETAIL_MARK("once: what has expired goes first");
       return MutateFirst({&expired.small.front(), 1}, stamp);
     }
+    DOVETAIL_RETURN_IF_ERROR(CheckIncrements(*this, operations, id));
     DOVETAIL_ASSIGN_OR_RETURN(outcome.lost_entries,
                               FindLostEntries(*built.delta, lost));
     DOVETAIL_ASSIGN_OR_RETURN(

@@ -45,6 +45,7 @@ struct Replicate {
   // it on to. From a relay: whom to answer.
   std::vector<NodeId> relay_to = {};
   std::optional<NodeId> coordinator = std::nullopt;
+  bool wants_conflicts = false;  // in the Ack; only with Feature::kProtocol5
 };
 
 // Owner → coordinator, after the commit: "these events are applied here" (also
@@ -55,6 +56,9 @@ struct Ack {
   // That the owner goes by. If it is newer than the coordinator's, this one
   // does not know yet who has to have the write.
   RingStamp ring;
+  // If asked for: what the delta has failed to replace here, by object
+  // (requests/conflicts.h).
+  std::vector<crdt::ObservedToken> conflicts = {};
 };
 
 // Owner → coordinator: "I cannot apply these", with the reason. Lost: as Ack.
@@ -251,6 +255,16 @@ struct Forward {
   crdt::ActorId receiver{};  // its incarnation
   RequestOptions options;
   std::variant<WriteRequest, ReadRequest> body;
+  // The number of the write before it in its pipeline, or 0. Until that has
+  // arrived, this one counts as lost.
+  uint64_t after = 0;
+};
+
+// Owner that is about to stop → every peer: "forward nothing more of this
+// partition to me"; and back: "I have sent my last". Only with
+// Feature::kProtocol5. Lost: the owner asks again.
+struct StopNotice {
+  bool is_answer = false;
 };
 
 // The owner → the node that asked: "this came of it". Lost: as Forward.
@@ -341,7 +355,8 @@ struct Message {
                ReadAnswer, ListQuery, ListAnswer, PresenceQuery, PresenceAnswer,
                CoverQuery, CoverAnswer, Forward, Forwarded, RangeQuery,
                RangeAnswer, RollQuestion, RollAnswer, FollowQuery,
-               FollowQueryAnswer, BaseUnknown, CommandMessage, FoldMessage>
+               FollowQueryAnswer, BaseUnknown, CommandMessage, FoldMessage,
+               StopNotice>
       body;
   // Whose request it is, if it may cost the receiver much: a Forward, passed
   // commands, the ReadQuery for a large page. It waits there in a line of that

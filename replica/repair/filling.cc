@@ -303,7 +303,11 @@ bool Filling::HasAll(const Partition& partition) {
   for (NodeId node : core_.OwnersAndBefore(id)) {
     const Sync::Word word = sync_.WordOfAny(node, id);
     const bool covered = Covers(partition, word);
-    heard_all = heard_all && covered;
+    // One that is out of reach may have been handed more since its last word.
+    heard_all =
+        heard_all && covered &&
+        (core_.IsUp(node) ||
+         DOVETAIL_MUTANT("moves: the last word of a lost peer will do"));
     // What a new owner lacks itself is no reason to wait for its word.
     const bool matters =
         placement.OwnedBefore(node, id) || word.standing == Standing::kComplete;

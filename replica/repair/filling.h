@@ -20,7 +20,7 @@
 //      may have the last good copy. What came since was compared by who gave
 //      it.
 // Where too few are whole (disks were lost, a ring was forced on another): when
-// all of them have been heard, whole or not.
+// all of them can be reached and have been heard, whole or not.
 //
 // Under a voted ring, 1 asks for half of the previous owners, overall and in
 // this node's region, and the last rule applies only after `remove` or

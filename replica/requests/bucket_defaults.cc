@@ -91,7 +91,9 @@ BucketProperties Strictest(const ShardCore& core, PartitionId partition,
                                 : one.quorums;
     if (first || rank(all) < rank(one)) all.write = one.write;
     if (first || quorums == Quorums::kStrict) all.quorums = quorums;
-    if (one.durability == Durability::kFsync) all.durability = one.durability;
+    const Durability durability =
+        one.durability.value_or(core.options.durability_default);
+    if (first || durability == Durability::kFsync) all.durability = durability;
     if (one.timeout > absl::ZeroDuration() &&
         (all.timeout == absl::ZeroDuration() || one.timeout < all.timeout)) {
       all.timeout = one.timeout;

@@ -37,6 +37,7 @@ inline void ApplyLocalDefaults(const ShardOptions& node,
     options.read = Level::LocalQuorum();
   if (node.local_writes && options.write == Level{})
     options.write = Level::LocalQuorum();
+  if (!options.durability) options.durability = node.durability_default;
 }
 
 }  // namespace dovetail::replica

@@ -5,7 +5,8 @@
 namespace dovetail::replica {
 
 bool DeferredAcks::Defer(NodeId to, PartitionId partition,
-                         const crdt::DotRun& events) {
+                         const crdt::DotRun& events,
+                         const std::vector<crdt::ObservedToken>& conflicts) {
   // Fsyncs for resent deltas would keep a slow replica from catching up.
   if (core_.Get(partition).log().durable().Covers(events)) return false;
   if (!core_.options.deferred_acks ||
@@ -13,17 +14,17 @@ bool DeferredAcks::Defer(NodeId to, PartitionId partition,
     core_.turn_synced = true;
     return false;
   }
-  waiting_.emplace(to, partition, events);
+  waiting_.insert_or_assign({to, partition, events}, conflicts);
   return true;
 }
 
 void DeferredAcks::SendDurable() {
   due_ = false;
   std::erase_if(waiting_, [this](const auto& ack) {
-    const auto& [to, id, events] = ack;
+    const auto& [to, id, events] = ack.first;
     const Partition& partition = core_.Get(id);
     if (partition.log().durable().Covers(events)) {
-      core_.Send(to, id, Ack{events, true, core_.AnswerStamp()});
+      core_.Send(to, id, Ack{events, true, core_.AnswerStamp(), ack.second});
       return true;
     }
     // If its turn failed or its partition was dropped, it is sent again.

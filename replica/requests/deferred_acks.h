@@ -3,8 +3,9 @@
 #ifndef DOVETAIL_REPLICA_REQUESTS_DEFERRED_ACKS_H_
 #define DOVETAIL_REPLICA_REQUESTS_DEFERRED_ACKS_H_
 
-#include <set>
+#include <map>
 #include <tuple>
+#include <vector>
 
 #include "absl/time/time.h"
 #include "replica/shard/shard_core.h"
@@ -18,7 +19,8 @@ class DeferredAcks final : public ShardPart {
 
   // True: `to`, which may be this node, gets an Ack once `events` are durable.
   // False: the caller acknowledges; the turn is fsynced if that is needed.
-  bool Defer(NodeId to, PartitionId partition, const crdt::DotRun& events);
+  bool Defer(NodeId to, PartitionId partition, const crdt::DotRun& events,
+             const std::vector<crdt::ObservedToken>& conflicts = {});
   void OnFsynced() { due_ = !waiting_.empty(); }
   bool WaitsForFsync() const { return !waiting_.empty() && !due_; }
   void SendDurable();
@@ -32,7 +34,10 @@ class DeferredAcks final : public ShardPart {
 
  private:
   ShardCore& core_;
-  std::set<std::tuple<NodeId, PartitionId, crdt::DotRun>> waiting_;
+  // With Ack::conflicts.
+  std::map<std::tuple<NodeId, PartitionId, crdt::DotRun>,
+           std::vector<crdt::ObservedToken>>
+      waiting_;
   bool due_ = false;
 };
 

@@ -11,6 +11,7 @@
 #include "replica/hash.h"
 #include "replica/maybe.h"
 #include "replica/requests/replica_set.h"
+#include "replica/retry_after.h"
 #include "replica/shard/request_owner.h"
 
 namespace dovetail::replica {
@@ -54,7 +55,8 @@ std::optional<NodeId> Forwarder::PickOwner(PartitionId partition,
       core_.placement.CountIn(&here, core_.placement.Owners(partition)) > 0;
   std::optional<NodeId> picked;
   for (NodeId owner : core_.placement.Owners(partition)) {
-    if (owner == core_.identity.self || !core_.IsUp(owner)) continue;
+    if (owner == core_.identity.self || !MayForwardTo(owner, partition))
+      continue;
     if (stays_in_region && core_.placement.RegionOf(owner) != here) continue;
     DOVETAIL_MARK_IF("forward: past an owner that is slow",
                      picked && rank(owner) < rank(*picked));
@@ -95,47 +97,67 @@ std::optional<NodeId> Forwarder::OwnerOfSession(PartitionId partition,
   };
   std::optional<NodeId> picked;
   for (const NodeId owner : core_.placement.Owners(partition)) {
-    if (owner != core_.identity.self && !core_.IsUp(owner)) continue;
+    if (!MayForwardTo(owner, partition)) continue;
     if (!picked || rank(owner) < rank(*picked)) picked = owner;
   }
   return picked;
 }
 
-bool Forwarder::Start(ClientRequest& request, PartitionId partition, Now now) {
-  DOVETAIL_CHECK(OwnerOf(request.id) == RequestOwner::kClient ||
-                 request.options.forwarded);
+NodeId Forwarder::ChooseCoordinator(const ClientRequest& request,
+                                    PartitionId partition) {
+  const NodeId self = core_.identity.self;
   const bool mine = core_.IsOwner(partition);
   const bool complete =
       mine && core_.StandingOf(partition) != Standing::kPartial;
-  auto* const write = std::get_if<WriteRequest>(&request.body);
+  const auto* const write = std::get_if<WriteRequest>(&request.body);
   // Two coordinators could each accept another write under one operation ID,
   // and the mixture of both need not fit a schema.
-  if (write != nullptr && write->id && IsUser(write->author) &&
-      !request.options.forwarded && HasSchemas()) {
-    const std::optional<NodeId> owner =
-        OwnerOfSession(partition, request.options, write->id->first.actor);
-    if (!owner || owner == core_.identity.self) return false;
-    SendTo(*owner, std::move(request), partition, now);
-    return true;
+  if (write != nullptr && write->id && IsUser(write->author) && HasSchemas()) {
+    return OwnerOfSession(partition, request.options, write->id->first.actor)
+        .value_or(self);
   }
-  if (StaysHere(request) || request.options.forwarded ||
+  if (StaysHere(request) ||
       (complete && !(core_.disk.is_short() && write != nullptr))) {
-    return false;
+    return self;
   }
   const std::optional<NodeId> owner = PickOwner(partition, request);
-  if (!owner || (mine && !core_.IsProbablyWhole(*owner, partition))) {
-    return false;
+  if (!owner || (mine && !core_.IsProbablyWhole(*owner, partition)) ||
+      (complete && !RelievesFullDisk(*owner, request.options))) {
+    return self;
   }
-  if (complete && !RelievesFullDisk(*owner, request.options)) return false;
   DOVETAIL_MARK_IF("forward: an owner that is being filled", mine && !complete);
+  return *owner;
+}
+
+bool Forwarder::Start(ClientRequest& request, PartitionId partition, Now now) {
+  if (request.options.forwarded) return false;
+  DOVETAIL_CHECK(OwnerOf(request.id) == RequestOwner::kClient);
+  NodeId owner = ChooseCoordinator(request, partition);
+  auto* const write = std::get_if<WriteRequest>(&request.body);
+  if (write != nullptr && write->pipeline != 0) {
+    const Route first{owner, now.steady + request.options.timeout};
+    owner = routes_.try_emplace({write->pipeline, partition}, first)
+                .first->second.coordinator;
+    if (!MayForwardTo(owner, partition)) {
+      core_.Reply(request.id,
+                  WithRetryAfter(
+                      absl::UnavailableError(absl::StrCat(
+                          core_.placement.NameOf(owner),
+                          ", which coordinates an earlier write of this call, "
+                          "is stopping or unreachable; nothing was written")),
+                      absl::Milliseconds(20)));
+      return true;
+    }
+  }
+  if (owner == core_.identity.self) return false;
   if (write != nullptr && write->offline &&
-      !core_.Supports(*owner, Feature::kUploadOrder)) {
-    const bool is_understood = core_.Supports(*owner, Feature::kOfflineWrites);
+      !core_.Supports(owner, Feature::kUploadOrder)) {
+    const bool is_understood = core_.Supports(owner, Feature::kOfflineWrites);
     if (write->offline->resent ||
         (!is_understood && write->offline->IsRequired())) {
       core_.Reply(request.id,
                   absl::UnavailableError(absl::StrCat(
-                      core_.placement.NameOf(*owner),
+                      core_.placement.NameOf(owner),
                       " runs an earlier release, which cannot coordinate this "
                       "edge write; nothing was written")));
       return true;
@@ -143,8 +165,14 @@ bool Forwarder::Start(ClientRequest& request, PartitionId partition, Now now) {
     write->offline->predecessors.clear();
     if (!is_understood) write->offline.reset();
   }
-  SendTo(*owner, std::move(request), partition, now);
+  SendTo(owner, std::move(request), partition, now);
   return true;
+}
+
+void Forwarder::Round(Now now) {
+  std::erase_if(routes_, [now](const auto& route) {
+    return route.second.deadline < now.steady;
+  });
 }
 
 void Forwarder::SendTo(NodeId owner, ClientRequest request,
@@ -179,6 +207,14 @@ absl::Duration Forwarder::ResendAfter(const Job& job) const {
 void Forwarder::SendNew(uint64_t sequence, Job& job, Now now) {
   job.receiver = core_.peers_up.at(job.owner);
   job.number = ++numbers_[{job.partition, job.receiver}];
+  const auto* const write = std::get_if<WriteRequest>(&job.request.body);
+  if (write != nullptr && write->pipeline != 0) {
+    Route& last = routes_[{write->pipeline, job.partition}];
+    if (last.receiver == job.receiver &&
+        !DOVETAIL_MUTANT("forward: a pipeline is taken in any order"))
+      job.after = last.number;
+    last = {job.owner, job.patience.deadline, job.number, job.receiver};
+  }
   DOVETAIL_TELL("forward: sent", static_cast<uint64_t>(job.request.id),
                 Index(job.partition), crdt::ActorBits(core_.identity.actor),
                 sequence, Index(job.owner));
@@ -190,7 +226,8 @@ void Forwarder::Send(uint64_t sequence, Job& job, Now now) {
                   job.number,
                   job.receiver,
                   job.request.options,
-                  {}};
+                  {},
+                  job.after};
   const absl::Duration left = job.patience.deadline - now.steady;
   const absl::Duration lead =
       std::min(left / 10, kErrorLead + core_.AllowanceFor(job.owner));
@@ -231,7 +268,9 @@ std::optional<ClientRequest> Forwarder::OnForward(NodeId from,
   if (forward.receiver != core_.identity.actor) return std::nullopt;
   const crdt::Dot number{forward.ticket.incarnation, forward.number};
   crdt::EventSet& taken = taken_[partition];
-  if (taken.Contains(number)) return std::nullopt;
+  if (taken.Contains(number) ||
+      (forward.after != 0 && !taken.Contains({number.actor, forward.after})))
+    return std::nullopt;
   taken.Insert(number);
   ClientRequest request;
   request.id = RequestOf(RequestOwner::kPeer, next_id_++);

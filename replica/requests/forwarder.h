@@ -20,6 +20,9 @@
 // process to process, by partition, and a number is taken once. A write that is
 // sent again keeps its number and the process that it was meant for.
 //
+// The writes of a pipeline (WriteRequest::pipeline) all go where its first one
+// in that partition went. Each names the one before it, and is taken after it.
+//
 // A request is forwarded once. Its receiver coordinates it even if it has
 // another idea of who owns what; whoever takes a write hands it over. Only a
 // write with conditions goes on, until it has found the leaseholder.
@@ -34,6 +37,7 @@
 #include <vector>
 
 #include "replica/requests/alarms.h"
+#include "replica/requests/stop_notices.h"
 #include "replica/shard/shard_core.h"
 #include "replica/shard/shard_part.h"
 
@@ -43,8 +47,8 @@ class Forwarder final : public ShardPart {
  public:
   // `coordinate` takes care of a request at this node.
   using Coordinate = std::function<void(ClientRequest, PartitionId, Now)>;
-  Forwarder(ShardCore& core, Coordinate coordinate)
-      : core_(core), coordinate_(std::move(coordinate)) {}
+  Forwarder(ShardCore& core, const StopNotices& stops, Coordinate coordinate)
+      : core_(core), stops_(stops), coordinate_(std::move(coordinate)) {}
 
   // Whether the request is for somebody else: then it is on its way, and
   // `request` is used up.
@@ -52,6 +56,12 @@ class Forwarder final : public ShardPart {
   // To a node of the caller's choice. Requires: it can be reached.
   void SendTo(NodeId owner, ClientRequest request, PartitionId partition,
               Now now);
+  // Whether `node` has asked not to be sent any.
+  bool IsStopping(NodeId node, PartitionId partition) const {
+    return stops_.IsStopping(node, partition);
+  }
+  // Whether a request that another node has forwarded is unanswered.
+  bool serves_peers() const { return !origins_.empty(); }
   // The node that has forwarded this request here, if any.
   std::optional<NodeId> SenderOf(RequestId id) const;
   // The request to coordinate for `from`; nullopt: it has been here before, or
@@ -61,6 +71,7 @@ class Forwarder final : public ShardPart {
   void OnForwarded(NodeId from, PartitionId partition, Forwarded forwarded);
   void OnPeerDown(NodeId peer, Now now) override;
   void OnTimers(Now now) override;
+  void Round(Now now) override;
   // Turns the replies to other nodes' requests into messages.
   void OnReplies(std::vector<ClientReply> replies);
 
@@ -76,9 +87,22 @@ class Forwarder final : public ShardPart {
     bool write = false;
     uint64_t number = 0;
     crdt::ActorId receiver{};  // the process that the number is for
+    uint64_t after = 0;        // as in Forward
   };
   using Jobs = std::map<uint64_t, Job>;
+  // The last write of a pipeline in one partition.
+  struct Route {
+    NodeId coordinator{};
+    absl::Duration deadline;
+    uint64_t number = 0;  // both as in Job; 0 if it stayed here
+    crdt::ActorId receiver{};
+  };
 
+  bool MayForwardTo(NodeId node, PartitionId partition) const {
+    return core_.IsUp(node) && !IsStopping(node, partition);
+  }
+  // This node, if the request is to stay here.
+  NodeId ChooseCoordinator(const ClientRequest& request, PartitionId partition);
   std::optional<NodeId> PickOwner(PartitionId partition,
                                   const ClientRequest& request) const;
   std::optional<NodeId> OwnerOfSession(PartitionId partition,
@@ -94,10 +118,13 @@ class Forwarder final : public ShardPart {
   void End(Jobs::iterator job);
 
   ShardCore& core_;
+  const StopNotices& stops_;
   const Coordinate coordinate_;
   std::shared_ptr<const BucketDefaults> buckets_;  // last seen
   bool has_schemas_ = false;                       // any of those
   Jobs jobs_;
+  // By pipeline and partition, until their deadlines.
+  std::map<std::pair<uint64_t, PartitionId>, Route> routes_;
   Alarms<uint64_t> alarms_;
   uint64_t next_sequence_ = 1;
   // Requests of other nodes, by the id they have here.

@@ -44,9 +44,13 @@ void ReadCoordinator::Tell(const Asker& asker,
     return core_.Reply(*id, *std::move(reply));
   }
   if (const auto* removal = std::get_if<ForRemoval>(&asker)) {
-    absl::StatusOr<crdt::EventSet> missing = crdt::EventSet();
-    if (!reply.ok()) missing = reply.status();
-    removal_results_.emplace(removal->sequence, std::move(missing));
+    absl::StatusOr<RemovalRead> read = RemovalRead();
+    if (reply.ok()) {
+      read->receipt = std::move(reply->receipt);
+    } else {
+      read = reply.status();
+    }
+    removal_results_.emplace(removal->sequence, std::move(read));
     return;
   }
   const auto& listing = std::get<ForListing>(asker);
@@ -82,10 +86,8 @@ std::optional<absl::StatusOr<ReadReply>> ReadCoordinator::AnswerHere(
         CheckAbsence(partition, spec, result->view, core_.IsOwner(partition));
     if (!absence.ok()) return absence;
   }
-  ReadReply reply{
-      core_.ReceiptOf(partition, self, 1,
-                      options.durability.value_or(Durability::kWal)),
-      *std::move(result)};
+  ReadReply reply{core_.ReceiptOf(partition, self, 1, Durability::kWal),
+                  *std::move(result)};
   if (request.session) {
     reply.session =
         SessionToken{core_.placement.partitions(), partition,
@@ -213,6 +215,7 @@ void ReadCoordinator::Launch(Job&& job) {
         FoldedSet(AppliedAt(mine.context().compact(), mine.seals()));
     job.session->again_at = absl::InfiniteDuration();
   }
+  job.launched_at = core_.steady;
   job.not_asked = job.others;
   job.refused.clear();
   job.different.clear();
@@ -406,6 +409,7 @@ void ReadCoordinator::OnAnswer(NodeId from, PartitionId partition,
   if (!answer.status.ok()) {
     return Replace(it, from, std::move(answer.status));
   }
+  if (SkipIfLagging(it, from, answer)) return;
   if (job.session) {
     job.session->answered.UnionWith(AppliedAt(answer.context, answer.seals));
   }
@@ -444,24 +448,6 @@ bool ReadCoordinator::MayEndOnDisk(const ReadTicket& ticket) const {
          (!it->second.different.empty() || it->second.session ||
           it->second.windows != nullptr ||
           std::holds_alternative<ForRemoval>(it->second.asker));
-}
-
-bool ReadCoordinator::IsInconclusive(const Job& job) {
-  const auto* const removal = std::get_if<ForRemoval>(&job.asker);
-  return removal != nullptr && (!removal->covered || job.page.truncated);
-}
-
-void ReadCoordinator::FinishForRemoval(Jobs::iterator it) {
-  const Job& job = it->second;
-  crdt::EventSet missing;
-  if (job.same && IsInconclusive(job)) missing = job.same->compact().applied;
-  for (const auto& [peer, answer] : job.different) {
-    missing.UnionWith(answer.context.compact().applied);
-  }
-  missing = core_.Get(job.partition).applied().Missing(missing);
-  removal_results_.emplace(std::get<ForRemoval>(job.asker).sequence,
-                           std::move(missing));
-  EraseJob(it, job.patience);
 }
 
 void ReadCoordinator::Finish(Jobs::iterator it) {

@@ -102,11 +102,17 @@ class ReadCoordinator final : public ShardPart {
   struct ForRemoval {
     uint64_t sequence = 0;
     bool covered = false;  // the read, unless truncated, spans all it removes
+    // If set, a replica counts only if its page is the same as the local one,
+    // or once it has these events (no_op_check.h).
+    std::shared_ptr<const crdt::EventSet> required = nullptr;
+  };
+  struct RemovalRead {
+    crdt::EventSet missing;
+    Receipt receipt;
   };
   using Asker = std::variant<RequestId, ForListing, ForReaper, ForRemoval>;
   // Several reads for one removal can end in the same turn.
-  using RemovalResults =
-      std::multimap<uint64_t, absl::StatusOr<crdt::EventSet>>;
+  using RemovalResults = std::multimap<uint64_t, absl::StatusOr<RemovalRead>>;
   RemovalResults& removal_results() { return removal_results_; }
 
   void Start(Asker asker, const RequestOptions& options, PartitionId partition,
@@ -162,6 +168,7 @@ class ReadCoordinator final : public ShardPart {
     Patience patience;
     // When the owners not asked yet are asked too, or else the silent again.
     absl::Duration hedge_at;
+    absl::Duration launched_at;
     crdt::LeafPage page;  // the local one, at the start
     Hash128 digest;
     std::optional<Hash128> rows_digest;  // of the same moment
@@ -248,6 +255,9 @@ class ReadCoordinator final : public ShardPart {
                                       const crdt::LeafPage& page) const;
   void Finish(Jobs::iterator job);
   void FinishForRemoval(Jobs::iterator job);
+  // Whether `answer` does not count, by ForRemoval::required. Then its sender
+  // is told to sync, and another owner is asked.
+  bool SkipIfLagging(Jobs::iterator job, NodeId from, const ReadAnswer& answer);
   // Whether every replica that it counts has to read its rows.
   bool NeedsRows(const Job& job) const;
   // Whether equal pages are no proof that replicas agree on what it asks.

@@ -164,7 +164,18 @@ bool ReadCoordinator::CountsByRing(const RingStamp& ring) const {
 void ReadCoordinator::Hedge(uint64_t sequence, Job& job, Now now) {
   if (!job.not_asked.empty()) {
     DOVETAIL_MARK("read: hedged");
-    while (!job.not_asked.empty()) Ask(sequence, job, job.not_asked.front());
+    const absl::Duration owners_late_at =
+        job.launched_at + job.set.HedgeWriteAfter(0);
+    const bool only_owners =
+        now.steady < owners_late_at && job.set.OwnersSuffice(job.tally);
+    for (const NodeId node : std::vector(job.not_asked)) {
+      if (!only_owners || core_.placement.Concerns(node, job.partition))
+        Ask(sequence, job, node);
+    }
+    if (!job.not_asked.empty()) {
+      job.hedge_at = owners_late_at;
+      return;
+    }
   } else {
     // The tally counts each node once, however often it answers.
     std::vector<NodeId> again = job.tally.Silent();

@@ -52,7 +52,11 @@ void RelayDelta(ShardCore& core, NodeId from, PartitionId partition,
       continue;
     DOVETAIL_MARK("relay: a delta is passed on");
     core.Send(target, partition,
-              Replicate{replicate.delta, replicate.sync, {}, from});
+              Replicate{replicate.delta,
+                        replicate.sync,
+                        {},
+                        from,
+                        replicate.wants_conflicts});
   }
 }
 

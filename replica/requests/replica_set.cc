@@ -208,6 +208,11 @@ void ReplicaSet::ListNodes() {
                      [&](NodeId a, NodeId b) { return rank(a) < rank(b); });
   }
   if (strict_) return;
+  // A node that has just started may not have dialled the owners yet.
+  if (missing_owners_ > 0 &&
+      core.steady - core.opened <
+          std::min(ShardCore::kConnectTime, core.options.newborn_patience))
+    return;
   for (NodeId node : placement.StandIns(partition_)) {
     if (node != core.identity.self && core.IsUp(node)) {
       stand_ins_.push_back(node);
@@ -221,6 +226,16 @@ void ReplicaSet::ListNodes() {
   std::stable_partition(stand_ins_.begin(), stand_ins_.end(), [&](NodeId node) {
     return missing_in.contains(placement.RegionOf(node));
   });
+}
+
+bool ReplicaSet::OwnersSuffice(const Tally& tally) const {
+  Tally owners = NewTally();
+  for (const NodeId owner : core_->placement.Owners(partition_)) {
+    if (core_->IsUp(owner) && !tally.Failed(owner))
+      owners.Ask(owner, DemandOf(owner));
+  }
+  return owners.verdict() != Verdict::kImpossible &&
+         !DOVETAIL_MUTANT("quorum: a fallback node overtakes a healthy owner");
 }
 
 size_t ReplicaSet::DemandOf(NodeId node) const {

@@ -104,6 +104,10 @@ class ReplicaSet {
   // How many of them are needed for the first N reachable nodes: one for each
   // owner out of reach that counts for a demand.
   uint32_t missing_owners() const { return missing_owners_; }
+  // Whether the reachable owners can meet it alone, if those in `tally` that
+  // have failed are left out. Stand-ins then count only once owners are late:
+  // a quorum with a stand-in need not overlap the next one.
+  bool OwnersSuffice(const Tally& tally) const;
   // Reachable nodes that own it no longer and did by the ring before.
   const std::vector<NodeId>& former() const { return former_; }
 

@@ -111,6 +111,11 @@ bool TokenWait::HasCaughtUp(Waiting& waiting) const {
   return waiting.events.empty();
 }
 
+void TokenWait::Cancel(uint64_t ticket) {
+  if (const auto ended = waiting_.extract(ticket))
+    alarms_.Clear(ticket, ended.mapped().patience);
+}
+
 std::vector<uint64_t> TokenWait::OnTimers(Now now) {
   std::vector<uint64_t> ended;
   while (const std::optional<uint64_t> ticket = alarms_.Take(now)) {

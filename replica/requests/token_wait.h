@@ -41,6 +41,7 @@ class TokenWait {
   // Does nothing unless the wait is needed. The caller picks a unique `ticket`.
   void Start(uint64_t ticket, const ClientRequest& request,
              PartitionId partition, absl::Duration limit, Now now);
+  void Cancel(uint64_t ticket);
   bool IsWaiting(uint64_t ticket) const { return waiting_.contains(ticket); }
 
   // Returns the tickets whose wait has ended.

@@ -5,11 +5,9 @@
 
 #include "absl/strings/str_cat.h"
 #include "crdt/hooks.h"
-#include "crdt/limits.h"
 #include "replica/maybe.h"
-#include "replica/requests/expiry_check.h"
 #include "replica/requests/offline_write.h"
-#include "replica/requests/removal_wait.h"
+#include "replica/requests/read_first.h"
 #include "replica/shard/request_owner.h"
 #include "replica/store/removals.h"
 
@@ -45,7 +43,10 @@ WriteCoordinator::Jobs::iterator WriteCoordinator::NewJob(
   Job& job = it->second;
   job.partition = partition;
   job.options = options;
-  job.durability = options.durability.value_or(Durability::kWal);
+  job.durability =
+      options.durability.value_or(core_.options.durability_default);
+  if (DOVETAIL_MUTANT("durability: no write waits for an fsync"))
+    job.durability = Durability::kWal;
   job.patience.deadline = now.steady + options.timeout;
   if (!request.session) return it;
   job.reply.session =
@@ -88,65 +89,10 @@ void WriteCoordinator::Proceed(Jobs::iterator job, bool waits) {
   OnVerdict(job, job->second.tally.verdict(), absl::OkStatus());
 }
 
-absl::StatusOr<MutateOutcome> WriteCoordinator::Mutate(RequestId id, Job& job,
-                                                       Now now) {
-  Partition& partition = core_.Get(job.partition);
-  ExpiryClock clock = core_.ExpiryClockOf(job.partition, job.expiry.now_ms);
-  clock.Adopt(job.expiry);
-  clock.expired_after = job.expired_after;
-  clock.schemas = {clock.buckets, job.subject, job.search};
-  if (job.once) {
-    const auto stamp = [&](crdt::Timestamp) {
-      if (!core_.clock.Receive(job.once->stamp, now.wall_ms)) {
-        ++core_.stats.clock_refusals;
-      }
-      return job.once->stamp;
-    };
-    if (!job.offline) {
-      return partition.MutateOnce(job.operations, *job.once, stamp, clock,
-                                  job.author);
-    }
-    const Upload upload{job.operations, *job.once, *job.offline, !job.is_upload,
-                        job.author};
-    OfflineWrite write(core_, partition, clock, upload);
-    absl::StatusOr<MutateOutcome> outcome = write.Run(stamp, job.lost_edits);
-    job.corrections = write.corrections();
-    core_.stats.operations_minted += job.corrections.size();
-    core_.stats.deltas_applied += job.corrections.size();
-    if (!outcome.ok() || !outcome->minted) SendCorrections(job);
-    if (!job.corrections.empty() || MayHaveTakenEffect(outcome.status()))
-      core_.touched.push_back(job.partition);
-    job.reply.too_late = write.too_late();
-    return outcome;
-  }
-  DOVETAIL_RETURN_IF_ERROR(PrepareExpiry(partition, id, job.operations, clock));
-  return partition.Mutate(
-      job.operations, job.resume_after,
-      [&](crdt::Timestamp observed) {
-        // Beyond the allowed drift `observed` stays behind on purpose: then
-        // causality alone puts the new write above it.
-        if (!core_.clock.Receive(observed, now.wall_ms)) {
-          ++core_.stats.clock_refusals;
-        }
-        const bool ahead =
-            DOVETAIL_BUGGIFY("clock: as far ahead as is allowed");
-        return core_.clock.Next(now.wall_ms +
-                                (ahead ? crdt::HybridClock::kDriftMaxMs : 0));
-      },
-      clock, job.author);
-}
-
-void WriteCoordinator::SendCorrections(const Job& job) {
-  for (const std::string& delta : job.corrections) {
-    for (const NodeId owner : job.set.other_owners())
-      core_.Send(owner, job.partition, Replicate{delta, false});
-  }
-}
-
 bool WriteCoordinator::Mint(RequestId id, Job& job, Now now) {
   const Ran ran{id, job.reply.deltas > 0};  // earlier parts have taken effect
   ran_in_turn_.push_back(ran);
-  absl::StatusOr<MutateOutcome> outcome = Mutate(id, job, now);
+  absl::StatusOr<MutateOutcome> outcome = job.Mutate(core_, id, now);
   if (!outcome.ok()) {
     if (absl::IsDataLoss(outcome.status())) ++core_.stats.corruptions;
     core_.Reply(
@@ -160,7 +106,8 @@ bool WriteCoordinator::Mint(RequestId id, Job& job, Now now) {
                 crdt::ActorBits(events.actor), events.first, events.count,
                 (outcome->duplicate ? 1u : 0u) + (outcome->more ? 2u : 0u) +
                     (outcome->resume_after.bytes().empty() ? 0u : 4u) +
-                    (job.expiry.confirmed ? 8u : 0u));
+                    (job.expiry.confirmed ? 8u : 0u) +
+                    (job.is_rewrite ? 16u : 0u));
   core_.stats.deltas_duplicate += outcome->duplicate ? 1 : 0;
   if (outcome->minted && !outcome->duplicate) {
     core_.touched.push_back(job.partition);
@@ -181,18 +128,42 @@ bool WriteCoordinator::Publish(RequestId id, Job& job, MutateOutcome outcome,
   job.expired_after = std::move(outcome.expired_after);
   if (job.reply.session) AddToSession(job, outcome.minted);
   DOVETAIL_MARK_IF("write: it changes nothing", !outcome.minted);
-  if (!outcome.minted) {  // nothing to make durable, so nobody to wait for
-    job.reply.receipt = core_.ReceiptOf(job.partition, {core_.identity.self},
-                                        job.set.required(), job.durability);
-    core_.Reply(id, job.reply);
+  if (!outcome.minted) {
+    ReplyUnchanged(id, job, now);
     return false;
   }
-  ++job.reply.deltas;
-  const crdt::DotRun& events = outcome.minted->events;
-  job.waiting_for = {events.actor, events.first};
-  by_delta_.insert({{job.partition, job.waiting_for}, id});
+  job.NoteMinted(outcome.minted->events);
+  by_delta_.insert({{job.partition, job.waiting_for()}, id});
   Spread(id, job, std::move(outcome.minted->delta), now);
   return true;
+}
+
+void WriteCoordinator::ReplyUnchanged(RequestId id, Job& job, Now now) {
+  job.SetReceipt(core_, {core_.identity.self});
+  // The earlier parts of a clear have met W.
+  switch (job.reply.deltas > 0 ? Observation::IfUnchanged::kSucceed
+                               : job.observation.if_unchanged) {
+    case Observation::IfUnchanged::kSucceed:
+      return core_.Reply(id, job.reply);
+    case Observation::IfUnchanged::kRefuse:
+      DOVETAIL_MARK("removal: too few owners to tell that nothing is there");
+      return core_.Reply(
+          id, absl::UnavailableError(absl::StrCat(
+                  core_.placement.NameOf(core_.identity.self),
+                  " found nothing to change, but too few owners of partition ",
+                  Index(job.partition),
+                  " can be reached to confirm that; nothing was written")));
+    case Observation::IfUnchanged::kConfirm:
+      NoOpCheck::Write write{id,
+                             job.options,
+                             job.partition,
+                             {std::move(job.operations)},
+                             job.reply};
+      write.options.timeout = job.patience.deadline - now.steady;
+      write.request.id = job.once;
+      write.request.observation = job.observation;
+      return confirm_no_op_(std::move(write));
+  }
 }
 
 void WriteCoordinator::AddToSession(
@@ -220,7 +191,7 @@ void WriteCoordinator::Spread(RequestId id, Job& job, std::string delta,
     job.tally = Tally(job.set.required() - 1);
   }
   job.tally.Ask(self, job.set.DemandOf(self));
-  if (core_.Get(job.partition).applied().Covers(job.waiting_for)) {
+  if (core_.Get(job.partition).applied().Covers(job.waiting_for())) {
     job.tally.AddSuccess(self);
   } else {
     DOVETAIL_MARK("write: given up here since it was made");
@@ -248,16 +219,17 @@ void WriteCoordinator::Spread(RequestId id, Job& job, std::string delta,
         DOVETAIL_BUGGIFY("write: to no more owners than W needs")) {
       continue;
     }
-    if (!job.relays.IsTarget(owner)) SendDelta(job, owner);
+    if (!job.relays.IsTarget(owner)) job.SendDelta(core_, owner);
     sent += core_.IsUp(owner) ? 1 : 0;
   }
   job.stand_ins_asked = 0;
-  job.awaits_fence = false;
+  job.awaits_fence = job.owners_are_late = false;
+  job.early_stand_ins.clear();
   // This node is one of them already if it owns nothing of the partition.
   const uint32_t stands_in = core_.IsOwner(job.partition) ? 0 : 1;
   for (uint32_t i = stands_in; i < job.set.missing_owners(); ++i) {
     DOVETAIL_MARK("write: a stand-in for an owner out of reach");
-    AskStandIn(job);
+    job.AskStandIn(core_);
   }
   if (!AwaitOwnFsync(job) && job.tally.verdict() != Verdict::kPending) return;
   job.stood_in = false;
@@ -265,49 +237,11 @@ void WriteCoordinator::Spread(RequestId id, Job& job, std::string delta,
 }
 
 bool WriteCoordinator::AwaitOwnFsync(const Job& job) {
-  const crdt::Dot first = job.waiting_for;
+  const crdt::Dot first = job.waiting_for();
   return job.durability == Durability::kFsync &&
          core_.Get(job.partition).applied().Covers(first) &&
          acks_.Defer(core_.identity.self, job.partition,
                      {first.actor, first.counter, 1});
-}
-
-void WriteCoordinator::AskStandIn(Job& job) {
-  if (job.stand_ins_asked >= job.set.stand_ins().size()) return;
-  const NodeId node = job.set.stand_ins()[job.stand_ins_asked++];
-  job.tally.Ask(node, job.set.DemandOf(node));
-  SendDelta(job, node);
-}
-
-void WriteCoordinator::SendDelta(const Job& job, NodeId node) {
-  for (const std::string& delta : job.corrections)
-    core_.Send(node, job.partition,
-               Replicate{delta, false, job.relays.TargetsOf(node)});
-  core_.Send(node, job.partition,
-             Replicate{job.delta, job.durability == Durability::kFsync,
-                       job.relays.TargetsOf(node)});
-}
-
-void WriteCoordinator::BypassRelay(Job& job, NodeId relay) {
-  for (const NodeId target : job.relays.Bypass(relay)) {
-    if (!job.tally.Answered(target)) SendDelta(job, target);
-  }
-}
-
-bool WriteCoordinator::BypassRelays(Job& job) {
-  const Relays relays = std::exchange(job.relays, {});
-  bool any = false;
-  for (const NodeId silent : job.tally.Silent()) {
-    if (!relays.IsTarget(silent)) continue;
-    DOVETAIL_MARK("write: a late relay is bypassed");
-    SendDelta(job, silent);
-    any = true;
-  }
-  return any;
-}
-
-void WriteCoordinator::AskStandInFor(NodeId absent, Job& job) {
-  if (job.set.DemandOf(absent) != Tally::kNoDemand) AskStandIn(job);
 }
 
 void WriteCoordinator::GoOn(RequestId id, Job& job, Now now) {
@@ -317,22 +251,27 @@ void WriteCoordinator::GoOn(RequestId id, Job& job, Now now) {
       OnVerdict(jobs_.find(id), Verdict::kMet, absl::OkStatus());
     return;
   }
+  job.owners_are_late = true;
+  if (job.CountStandIns() == Verdict::kMet) {
+    alarms_.Set(id, job.patience, absl::InfiniteDuration());
+    return OnVerdict(jobs_.find(id), Verdict::kMet, absl::OkStatus());
+  }
   const bool is_link_busy =
       now.steady + 3 * job.patience.pause < job.patience.deadline &&
       remote_acks_.AllAckedSince(job.tally.Silent(),
                                  now.steady - job.patience.pause) &&
       ++job.waits <= AckFlow::kWaitsMax;
-  if (is_link_busy || BypassRelays(job))
+  if (is_link_busy || job.BypassRelays(core_))
     return alarms_.Set(id, job.patience, now.steady + job.patience.pause);
   for (NodeId silent : job.tally.Silent()) {
     if (job.stood_in) {
       // Who has it already acknowledges it once more, and counts once.
       if (!core_.IsUp(silent)) continue;
       DOVETAIL_MARK("write: who is silent is sent it again");
-      SendDelta(job, silent);
+      job.SendDelta(core_, silent);
     } else if (core_.placement.Owns(silent, job.partition)) {
       DOVETAIL_MARK("write: a stand-in for an owner that is slow");
-      AskStandIn(job);
+      job.AskStandIn(core_);
     }
   }
   if (job.stood_in) job.patience.pause *= 2;
@@ -377,14 +316,17 @@ void WriteCoordinator::OnAck(NodeId from, PartitionId partition,
     // A plain acknowledgement of a write that asked for stable storage proves
     // nothing; the synced one is still to come.
     if (job->second.durability == Durability::kFsync && !ack.synced) continue;
-    Tally& tally = job->second.tally;
     if (!job->second.set.Ignores(ack.ring)) {
-      OnVerdict(job, tally.AddSuccess(from), absl::OkStatus());
+      if (job->second.wants_conflicts() && !ack.conflicts.empty()) {
+        job->second.conflicts.append_range(ack.conflicts);
+        conflicted_.insert(id);
+      }
+      OnVerdict(job, job->second.CountAck(core_, from), absl::OkStatus());
       continue;
     }
     const absl::Status disk =
         CheckDiskAdmitted(core_.placement, from, ack.ring);
-    if (!disk.ok()) OnVerdict(job, tally.AddFailure(from), disk);
+    if (!disk.ok()) OnVerdict(job, job->second.CountFailure(from), disk);
   }
 }
 
@@ -398,9 +340,9 @@ void WriteCoordinator::OnRefuse(NodeId from, PartitionId partition,
       OnVerdict(job, tally.AddSuccess(from), refuse.reason);
       continue;
     }
-    tally.AddFailure(from);
-    BypassRelay(job->second, from);
-    AskStandInFor(from, job->second);
+    job->second.CountFailure(from);
+    job->second.BypassRelay(core_, from);
+    job->second.AskStandInFor(core_, from);
     OnVerdict(job, tally.verdict(), refuse.reason);
   }
 }
@@ -410,17 +352,18 @@ void WriteCoordinator::OnPeerDown(NodeId peer, Now /*now*/) {
   std::vector<RequestId> concerned;
   for (const auto& [id, job] : jobs_) {
     // One whose next part is due has what it needs: it would go on twice.
-    if (job.waiting_for.counter == 0) continue;
+    if (!job.has_delta()) continue;
     if (job.tally.WasAsked(peer) && !job.tally.Answered(peer)) {
       concerned.push_back(id);
     }
   }
   for (RequestId id : concerned) {
     auto job = jobs_.find(id);
+    if (job == jobs_.end() || !job->second.has_delta()) continue;
     DOVETAIL_MARK("write: an owner that was asked goes down");
-    job->second.tally.AddFailure(peer);
-    BypassRelay(job->second, peer);
-    AskStandInFor(peer, job->second);
+    job->second.CountFailure(peer);
+    job->second.BypassRelay(core_, peer);
+    job->second.AskStandInFor(core_, peer);
     OnVerdict(job, job->second.tally.verdict(),
               absl::UnavailableError(absl::StrCat(core_.placement.NameOf(peer),
                                                   " cannot be reached")));
@@ -430,9 +373,10 @@ void WriteCoordinator::OnPeerDown(NodeId peer, Now /*now*/) {
 void WriteCoordinator::OnRing(Now now) {
   std::vector<RequestId> waiting;
   for (const auto& [id, job] : jobs_) {
-    if (job.waiting_for.counter != 0 || job.set.fenced()) waiting.push_back(id);
+    if (job.has_delta() || job.set.fenced()) waiting.push_back(id);
   }
   for (const RequestId id : waiting) {
+    if (!jobs_.contains(id)) continue;  // it has shared another's outcome
     Job& job = jobs_.at(id);
     if (!job.once &&
         decommission_.MayBeDropped(job.partition, job.operations)) {
@@ -450,7 +394,7 @@ void WriteCoordinator::OnRing(Now now) {
     if (!set.ok()) continue;  // it goes on with whom it has asked
     DOVETAIL_MARK("write: sent again by a newer ring");
     job.set = *std::move(set);
-    if (job.waiting_for.counter == 0) continue;  // between two parts
+    if (!job.has_delta()) continue;  // between two parts
     Spread(id, job, std::move(job.delta), now);
     OnVerdict(jobs_.find(id), job.tally.verdict(),
               absl::UnavailableError("too few owners can be reached"));
@@ -472,16 +416,11 @@ void WriteCoordinator::OnVerdict(Jobs::iterator it, Verdict verdict,
       if (AwaitOwnFsync(job)) return;
       if (job.more) {  // the next part waits for the next turn
         DOVETAIL_MARK("write: a clear goes on");
-        by_delta_.erase({{job.partition, job.waiting_for}, id});
-        job.waiting_for = {};
+        ForgetDelta(it);
         to_continue_.push_back(id);
-        alarms_.Set(id, job.patience, absl::InfiniteDuration());
         return;
       }
-      job.reply.receipt = core_.ReceiptOf(job.partition, job.tally.succeeded(),
-                                          job.set.required(), job.durability);
-      core_.Reply(id, std::move(job.reply));
-      End(it);
+      if (job.conflicts.empty() || !ResolveConflicts(it)) Succeed(it);
       return;
     case Verdict::kImpossible:
       DOVETAIL_MARK("write: W cannot be met any more");
@@ -496,11 +435,85 @@ void WriteCoordinator::OnVerdict(Jobs::iterator it, Verdict verdict,
   }
 }
 
-void WriteCoordinator::End(Jobs::iterator job) {
-  by_delta_.erase(
-      {{job->second.partition, job->second.waiting_for}, job->first});
-  alarms_.Clear(job->first, job->second.patience);
-  jobs_.erase(job);
+bool WriteCoordinator::ResolveConflicts(Jobs::iterator it) {
+  auto& [id, job] = *it;
+  conflicted_.erase(id);
+  absl::StatusOr<Rewrite> rewrite = PlanRewrite(
+      core_.Get(job.partition), job.operations, job.events, job.conflicts);
+  if (!rewrite.ok()) {
+    core_.Reply(id, MarkMaybe(rewrite.status()));
+    End(it);
+    return true;
+  }
+  if (rewrite->operations.empty()) {
+    const auto later = rewrite->replaced_by
+                           ? JobOf(job.partition, *rewrite->replaced_by)
+                           : jobs_.end();
+    if (later == jobs_.end()) return false;
+    DOVETAIL_MARK("overwrite: shares the outcome of the one that replaced it");
+    ForgetDelta(it);
+    later->second.replaced.push_back(id);
+    later->second.replaced.append_range(std::exchange(job.replaced, {}));
+    return true;
+  }
+  DOVETAIL_MARK("overwrite: runs again, over what its coordinator had missed");
+  ForgetDelta(it);
+  job.operations = std::move(rewrite->operations);
+  job.is_rewrite = true;
+  // If the object has expired by now, then by this write's own TTL.
+  job.expiry.confirmed = false;
+  job.expiry.in_doubt = IfExpired::kIgnore;
+  Proceed(it, Mint(id, job, core_.time));
+  return true;
+}
+
+WriteCoordinator::Jobs::iterator WriteCoordinator::JobOf(PartitionId partition,
+                                                         crdt::Dot event) {
+  const auto next = by_delta_.lower_bound(
+      {{partition, {event.actor, event.counter + 1}}, RequestId{}});
+  if (next == by_delta_.begin()) return jobs_.end();
+  const auto job = jobs_.find(std::prev(next)->second);
+  return job->second.partition == partition &&
+                 job->second.events.Contains(event)
+             ? job
+             : jobs_.end();
+}
+
+void WriteCoordinator::ForgetDelta(Jobs::iterator it) {
+  auto& [id, job] = *it;
+  by_delta_.erase({{job.partition, job.waiting_for()}, id});
+  job.events = {};
+  alarms_.Set(id, job.patience, absl::InfiniteDuration());
+}
+
+void WriteCoordinator::Succeed(Jobs::iterator it) {
+  auto& [id, job] = *it;
+  for (const RequestId other : std::exchange(job.replaced, {})) {
+    const auto replaced = jobs_.find(other);
+    if (replaced == jobs_.end()) continue;  // its deadline has passed
+    crdt::DotRun& events = replaced->second.reply.events;
+    events.count = job.events.last() + 1 - events.first;
+    Succeed(replaced);
+  }
+  job.SetReceipt(core_, job.tally.succeeded());
+  core_.Reply(id, std::move(job.reply));
+  End(it);
+}
+
+void WriteCoordinator::End(Jobs::iterator it) {
+  auto& [id, job] = *it;
+  for (const RequestId other : job.replaced) {
+    const auto replaced = jobs_.find(other);
+    if (replaced == jobs_.end()) continue;
+    core_.Reply(other, MarkMaybe(absl::UnavailableError(
+                           "a later write has replaced this one, and has "
+                           "failed; both may still take effect")));
+    End(replaced);
+  }
+  by_delta_.erase({{job.partition, job.waiting_for()}, id});
+  if (!job.conflicts.empty()) conflicted_.erase(id);
+  alarms_.Clear(id, job.patience);
+  jobs_.erase(it);
 }
 
 // One part of one of them: a hundred clears at once would else make turns that
@@ -529,28 +542,6 @@ void WriteCoordinator::ContinueOne(Now now) {
   to_continue_.insert(to_continue_.begin(), others.begin(), others.end());
 }
 
-// Of a clear in parts W was met for all of them but the last.
-absl::Status WriteCoordinator::TooLate(const Job& job) {
-  if (job.awaits_fence) {
-    return absl::DeadlineExceededError(
-        "timed out: too few previous owners are known to use the new ring; the "
-        "write may still take effect");
-  }
-  const uint64_t parts =
-      job.reply.deltas - (job.waiting_for.counter != 0 ? 1 : 0);
-  if (parts > 0) {
-    return absl::DeadlineExceededError(
-        absl::StrCat("timed out partway through the removal: about ",
-                     parts * crdt::kDotsPerClearDelta,
-                     " values were removed and stay removed; send the same "
-                     "request again to remove the rest"));
-  }
-  return absl::DeadlineExceededError(
-      absl::StrCat("W=", job.set.required(),
-                   " not met in time: ", job.tally.succeeded().size(),
-                   " acknowledged; the write may still take effect"));
-}
-
 void WriteCoordinator::OnTimers(Now now) {
   ContinueOne(now);
   while (const auto id = alarms_.Take(now)) {
@@ -566,7 +557,7 @@ void WriteCoordinator::OnTimers(Now now) {
       OnVerdict(job, Verdict::kMet, absl::OkStatus());
       continue;
     }
-    core_.Reply(job->first, TooLate(job->second));
+    core_.Reply(job->first, job->second.TooLate());
     End(job);
   }
 }

@@ -2,7 +2,8 @@
 //
 //   Start     mutate the local replica; the delta goes to every other owner
 //             (relay.h), and to a stand-in for each that cannot be reached
-//   OnAck     count; at W, reply (or queue the next part of a long clear)
+//   OnAck     count; at W, reply, queue the next part of a long clear, or
+//             write once more if the replicas report conflicts (conflicts.h)
 //   OnRefuse  count against, and ask a stand-in; when W cannot be met any more,
 //             say so. A peer that goes down counts like one that refused
 //   OnTimers  mint the next parts of long clears, one a turn; ask stand-ins
@@ -21,7 +22,8 @@
 #ifndef DOVETAIL_REPLICA_REQUESTS_WRITE_COORDINATOR_H_
 #define DOVETAIL_REPLICA_REQUESTS_WRITE_COORDINATOR_H_
 
-#include <cstdint>
+#include <cstddef>
+#include <functional>
 #include <map>
 #include <optional>
 #include <set>
@@ -30,18 +32,14 @@
 #include <vector>
 
 #include "crdt/dot.h"
-#include "crdt/operation.h"
-#include "crdt/path.h"
-#include "crdt/session.h"
-#include "replica/partition/partition.h"
 #include "replica/requests/ack_flow.h"
 #include "replica/requests/alarms.h"
 #include "replica/requests/decommission_guard.h"
 #include "replica/requests/deferred_acks.h"
-#include "replica/requests/quorum.h"
-#include "replica/requests/relay.h"
+#include "replica/requests/no_op_check.h"
 #include "replica/requests/replica_set.h"
 #include "replica/requests/sealer.h"
+#include "replica/requests/write_job.h"
 #include "replica/shard/shard_core.h"
 #include "replica/shard/shard_part.h"
 
@@ -49,8 +47,13 @@ namespace dovetail::replica {
 
 class WriteCoordinator final : public ShardPart {
  public:
-  WriteCoordinator(ShardCore& core, Sealer& sealer, DeferredAcks& acks)
-      : core_(core), sealer_(sealer), acks_(acks) {}
+  using ConfirmNoOp = std::function<void(NoOpCheck::Write)>;
+  WriteCoordinator(ShardCore& core, Sealer& sealer, DeferredAcks& acks,
+                   ConfirmNoOp confirm_no_op)
+      : core_(core),
+        sealer_(sealer),
+        acks_(acks),
+        confirm_no_op_(std::move(confirm_no_op)) {}
 
   // `partition` is that of all operations.
   void Start(RequestId id, const RequestOptions& options, PartitionId partition,
@@ -68,6 +71,9 @@ class WriteCoordinator final : public ShardPart {
     const auto job = jobs_.find(id);
     return job != jobs_.end() && job->second.more;
   }
+  // Whether an acknowledgement without conflicts may still cause a second
+  // write.
+  bool has_conflicts() const { return !conflicted_.empty(); }
   void OnAck(NodeId from, PartitionId partition, const Ack& ack);
   void OnRefuse(NodeId from, PartitionId partition, const Refuse& refuse);
   // Its acknowledgements will not come.
@@ -92,50 +98,7 @@ class WriteCoordinator final : public ShardPart {
   size_t in_flight() const override { return jobs_.size(); }
 
  private:
-  struct Job {
-    explicit Job(ReplicaSet who) : set(std::move(who)) {}
-
-    void Take(WriteRequest& request) {
-      operations = std::move(request.operations);
-      expiry = request.expiry;
-      once = request.id;
-      offline = std::move(request.offline);
-      is_upload = offline.has_value();
-      if (is_upload) lost_edits = LostEdits::kReport;
-      author = request.author;
-      subject = std::move(request.subject);
-      search = request.search;
-    }
-
-    ReplicaSet set;
-    PartitionId partition{};
-    RequestOptions options;
-    Durability durability = Durability::kWal;
-    Patience patience;
-    std::vector<crdt::Operation> operations;  // kept while a clear goes on
-    ExpiryCheck expiry;
-    bool is_upload = false;
-    std::optional<crdt::OperationId> once;
-    std::optional<OfflineInfo> offline;
-    LostEdits lost_edits = LostEdits::kRefuse;
-    AuthorId author = AuthorId::kTrusted;
-    std::string subject;
-    EventSearch search = EventSearch::kNone;
-    WriteReply reply;
-    bool more = false;
-    crdt::Path resume_after;
-    crdt::Path expired_after;  // MutateOutcome
-    crdt::Dot waiting_for;     // first event of the delta under way
-    std::string delta;         // that one
-    // Sent ahead of it, so that whoever acknowledges it has them.
-    std::vector<std::string> corrections;
-    int waits = 0;  // for a busy link
-    Relays relays;
-    size_t stand_ins_asked = 0;
-    bool stood_in = false;  // for those that were slow
-    bool awaits_fence = false;
-    Tally tally;
-  };
+  using Job = WriteJob;
   using Jobs = std::map<RequestId, Job>;
   // A delta under way, by partition and first event.
   using DeltaName = std::pair<PartitionId, crdt::Dot>;
@@ -145,14 +108,11 @@ class WriteCoordinator final : public ShardPart {
                         const WriteRequest& request, Now now);
   // After Mint or Publish.
   void Proceed(Jobs::iterator job, bool waits);
-  // Runs the job's operations, the next part of them if they take several.
-  absl::StatusOr<MutateOutcome> Mutate(RequestId id, Job& job, Now now);
-  // For a write that has no delta of its own; anti-entropy covers their loss.
-  void SendCorrections(const Job& job);
   // Mutates and sends; false if the job ended (it has been replied to).
   bool Mint(RequestId id, Job& job, Now now);
   // The second half of that.
   bool Publish(RequestId id, Job& job, MutateOutcome outcome, Now now);
+  void ReplyUnchanged(RequestId id, Job& job, Now now);
   void AddToSession(Job& job,
                     const std::optional<MutateOutcome::Minted>& minted);
   // Sends the delta that was minted to everybody concerned.
@@ -160,22 +120,19 @@ class WriteCoordinator final : public ShardPart {
   // The receipt names this node. True: an Ack from it is still to come. It is
   // asked again at the end, since the copy may have been dropped and come back.
   bool AwaitOwnFsync(const Job& job);
-  // Sends it to the next stand-in, if one is left.
-  void AskStandIn(Job& job);
-  // Unless nobody waits for `absent`.
-  void AskStandInFor(NodeId absent, Job& job);
-  void SendDelta(const Job& job, NodeId node);
-  // Sends it directly to the silent targets of that relay, if it is one.
-  void BypassRelay(Job& job, NodeId relay);
-  // The same for all relays. Returns whether the write waits for any target.
-  bool BypassRelays(Job& job);
   // Some are silent: asks stand-ins for them; after that, them again.
   void GoOn(RequestId id, Job& job, Now now);
   void OnVerdict(Jobs::iterator job, Verdict verdict,
                  const absl::Status& refusal);
+  // At W. Returns false if the conflicts leave nothing to do.
+  bool ResolveConflicts(Jobs::iterator job);
+  // Of the delta with that event; jobs_.end() if it has been answered.
+  Jobs::iterator JobOf(PartitionId partition, crdt::Dot event);
+  // The job waits for no acknowledgement any more.
+  void ForgetDelta(Jobs::iterator job);
+  void Succeed(Jobs::iterator job);
   void End(Jobs::iterator job);
   void ContinueOne(Now now);
-  static absl::Status TooLate(const Job& job);
   // Those that wait for this delta.
   std::vector<RequestId> Waiting(PartitionId partition,
                                  const crdt::DotRun& events) const;
@@ -183,10 +140,12 @@ class WriteCoordinator final : public ShardPart {
   ShardCore& core_;
   Sealer& sealer_;
   DeferredAcks& acks_;
+  const ConfirmNoOp confirm_no_op_;
   DecommissionGuard decommission_{core_};
   AckFlow remote_acks_;
   Jobs jobs_;
   std::set<std::pair<DeltaName, RequestId>> by_delta_;
+  std::set<RequestId> conflicted_;
   Alarms<RequestId> alarms_;
   // Long clears whose last part has met its W.
   std::vector<RequestId> to_continue_;

@@ -12,6 +12,7 @@
 #include "replica/repair/misplaced.h"
 #include "replica/repair/reused_numbers.h"
 #include "replica/requests/bucket_defaults.h"
+#include "replica/requests/conflicts.h"
 #include "replica/requests/redis_opening.h"
 #include "replica/requests/relay.h"
 #include "replica/requests/write_intake.h"
@@ -278,6 +279,7 @@ void Shard::State::OnMessage(NodeId from, Message&& message, Now now,
       [&](const CommandMessage& m) {
         commands.OnMessage(from, partition, m, message.client, waited);
       },
+      [&](const StopNotice& m) { stop_notices.OnNotice(from, partition, m); },
       [&](const PresenceAnswer& m) { lists.OnPresence(m); });
 }
 
@@ -414,24 +416,32 @@ void Shard::State::OnReplicate(NodeId from, PartitionId partition,
   if (room.ok()) room = core.RoomToStandIn(partition);
   absl::StatusOr<ApplyOutcome> outcome =
       room.ok() ? Apply(partition, *delta, replicate.delta, now) : room;
+  absl::StatusOr<Conflicts> conflicts = Conflicts();
   if (!outcome.ok()) {
+    conflicts = outcome.status();
+  } else if (replicate.wants_conflicts) {
+    conflicts = FindConflicts(core.Get(partition), *delta, *outcome);
+  }
+  if (!conflicts.ok()) {
     DOVETAIL_MARK("replicate: refused");
     if (DOVETAIL_MUTANT("ack: also of what cannot be applied")) {
       return core.Send(from, partition,
                        Ack{delta->events, replicate.sync, core.AnswerStamp()});
     }
-    return core.Send(from, partition, Refuse{delta->events, outcome.status()});
+    return core.Send(from, partition,
+                     Refuse{delta->events, conflicts.status()});
   }
   RelayDelta(core, from, partition, replicate);
   const bool deferred = replicate.sync &&
                         !DOVETAIL_MUTANT("ack: synced without an fsync") &&
-                        acks.Defer(from, partition, delta->events);
+                        acks.Defer(from, partition, delta->events, *conflicts);
   if (!replicate.sync && DOVETAIL_BUGGIFY("replicate: fsynced unasked"))
     core.turn_synced = true;
-  applied_in_turn.push_back({from, partition, delta->events});
+  applied_in_turn.push_back({from, partition, delta->events, *conflicts});
   if (!deferred) {
-    core.Send(from, partition,
-              Ack{delta->events, replicate.sync, core.AnswerStamp()});
+    core.Send(
+        from, partition,
+        Ack{delta->events, replicate.sync, core.AnswerStamp(), *conflicts});
   }
   sessions.OnApplied(partition, now);
   removals.OnApplied(partition, now);
@@ -545,7 +555,9 @@ void Shard::HandleReadDone(const ReadCompletion& completion, Now now) {
 
 bool Shard::LeaveHomes() {
   const bool is_quiet = state_->conditions.IsQuiet();
-  return state_->commands.Leave() && is_quiet;
+  const bool peers_are_done =
+      state_->stop_notices.Announce() && !state_->forwards.serves_peers();
+  return state_->commands.Leave() && is_quiet && peers_are_done;
 }
 
 void Shard::HandleFeatures(FeatureSet enabled, bool presumes_write_times) {

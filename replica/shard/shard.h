@@ -147,8 +147,9 @@ class Shard {
   // node presumes write times (write_time_filter.h).
   void HandleFeatures(FeatureSet enabled, bool presumes_write_times = false);
   // The node is about to stop, so it passes commands on to other owners, and
-  // their senders learn of these. Returns whether none is under way, and none
-  // has come since the last call: then nobody is left in doubt by the stop.
+  // asks its peers to forward nothing more. Returns whether none of their
+  // requests is under way or can still come: then the stop leaves nobody in
+  // doubt.
   bool LeaveHomes();
   // Writes checkpoints into this turn, and the record of a clean stop. No input
   // may follow: end the turn, and call SyncToDisk().

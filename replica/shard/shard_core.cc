@@ -10,8 +10,7 @@
 namespace dovetail::replica {
 
 void ShardCore::Reply(RequestId id, absl::Status error) {
-  constexpr absl::Duration kFirst = absl::Seconds(1);
-  if (steady - opened < kFirst && absl::IsUnavailable(error) &&
+  if (steady - opened < kConnectTime && absl::IsUnavailable(error) &&
       !MayHaveTakenEffect(error) && !RetryAfterOf(error)) {
     error = WithRetryAfter(std::move(error), absl::Milliseconds(100));
   }

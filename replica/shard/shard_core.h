@@ -309,6 +309,7 @@ struct ShardCore {
   // In the first second of its life a node reaches few, though all is well: who
   // is refused for that is told to ask again.
   absl::Duration opened = -absl::InfiniteDuration();
+  static constexpr absl::Duration kConnectTime = absl::Seconds(1);
   void Reply(RequestId id, absl::Status error);
   template <class Body>
   void Reply(RequestId id, Body body) {

@@ -33,8 +33,12 @@ bool Shard::IsQuick(const ClientRequest& request) const {
 
 bool Shard::IsQuick(const Message& message) const {
   const auto& body = message.body;
-  // The last one of a synced write may have this node fsync.
-  if (const auto* ack = std::get_if<Ack>(&body)) return !ack->synced;
+  // The last one of a synced write may have this node fsync, and conflicts make
+  // it write again.
+  if (const auto* ack = std::get_if<Ack>(&body)) {
+    return !ack->synced && ack->conflicts.empty() &&
+           !state_->writes.has_conflicts();
+  }
   if (const auto* query = std::get_if<ReadQuery>(&body)) {
     const ShardCore& core = state_->core;
     // It is read in the partition that the peer names, right or wrong.

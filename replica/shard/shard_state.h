@@ -33,6 +33,7 @@
 #include "replica/requests/removal_wait.h"
 #include "replica/requests/sealer.h"
 #include "replica/requests/session_wait.h"
+#include "replica/requests/stop_notices.h"
 #include "replica/requests/write_coordinator.h"
 #include "replica/shard/abridger.h"
 #include "replica/shard/prefetch_planner.h"
@@ -49,7 +50,10 @@ struct Shard::State {
       : core(options, placement, identity, storage),
         sealer(core,
                [this](PartitionId partition) { sync.TellAll(partition); }),
-        writes(core, sealer, acks),
+        writes(core, sealer, acks,
+               [this](NoOpCheck::Write write) {
+                 removals.ConfirmNoOp(std::move(write));
+               }),
         reads(
             core, sealer, forwards,
             [this](NodeId peer, PartitionId partition) {
@@ -58,11 +62,11 @@ struct Shard::State {
             std::bind_front(&Sync::PullForRequest, &sync)),
         sessions(core, std::bind_front(&State::StartWrite, this),
                  std::bind_front(&Sync::PullForRequest, &sync)),
-        removals(core, reads, std::bind_front(&State::Execute, this),
+        removals(core, reads, writes, std::bind_front(&State::Execute, this),
                  std::bind_front(&Sync::PullForRequest, &sync),
                  std::bind_front(&Sync::Backlog, &sync)),
         lists(core),
-        forwards(core,
+        forwards(core, stop_notices,
                  [this](ClientRequest request, PartitionId partition, Now now) {
                    Coordinate(std::move(request), partition, now);
                  }),
@@ -175,6 +179,7 @@ struct Shard::State {
   ShardCore core;
   Sealer sealer;
   DeferredAcks acks{core};
+  StopNotices stop_notices{core};
   WriteCoordinator writes;
   ReadCoordinator reads;
   SessionWait sessions;
@@ -206,7 +211,7 @@ struct Shard::State {
   // says what this node's word is worth, and the second forgets what peers have
   // said, before anybody asks. What `reaper` begins `writes` does not go on
   // with in the same turn.
-  const std::array<ShardPart*, 28> parts = {&filling,
+  const std::array<ShardPart*, 29> parts = {&filling,
                                             &sync,
                                             &writes,
                                             &sessions,
@@ -233,7 +238,8 @@ struct Shard::State {
                                             &index_rebuild,
                                             &folder,
                                             &index_builder,
-                                            &conditions};
+                                            &conditions,
+                                            &stop_notices};
 
   // Partitions to be brought up to date by ranges, and by whom, while as many
   // are as may be at once.
@@ -253,6 +259,7 @@ struct Shard::State {
     NodeId from{};
     PartitionId partition{};
     crdt::DotRun events;
+    std::vector<crdt::ObservedToken> conflicts;  // as in Ack
   };
   std::vector<Applied> applied_in_turn;
 };

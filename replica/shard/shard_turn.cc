@@ -171,8 +171,9 @@ void Shard::State::FailTurn(const absl::Status& why) {
     DOVETAIL_MARK("turn: failed, and takes back acknowledgements");
     if (core.Get(applied.partition).applied().Covers(applied.events)) {
       // A duplicate: an earlier turn committed it.
-      core.Send(applied.from, applied.partition,
-                Ack{applied.events, false, core.AnswerStamp()});
+      core.Send(
+          applied.from, applied.partition,
+          Ack{applied.events, false, core.AnswerStamp(), applied.conflicts});
     } else {
       core.Send(applied.from, applied.partition,
                 Refuse{applied.events, failed.of_writes});
@@ -304,6 +305,7 @@ void Shard::State::RemoveExpired(RequestId id, PartitionId partition,
   RequestOptions options;
   // Who misses it hears of it by the next summary.
   options.write = Level::One();
+  options.durability = Durability::kWal;
   options.quorums = Quorums::kStrict;
   options.timeout = core.options.request_timeout_max;
   writes.Start(id, options, partition, std::move(write), now);

@@ -51,7 +51,7 @@ struct Words {
   std::string workload = "a";
   std::string r = "default";
   std::string w = "default";
-  std::string durability = "wal";
+  std::string durability = "fsync";
   std::string timeout;
   std::string pids;
   uint64_t records = 10'000;

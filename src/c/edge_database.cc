@@ -19,6 +19,10 @@ absl::Duration SyncTimeout(absl::Duration given) {
   return given > absl::ZeroDuration() ? given : absl::Seconds(30);
 }
 
+internal::Lister& ListerOf(Edge& edge) {
+  return edge.bucket("").place().submitter->lister();
+}
+
 // RocksDB's thread pools are global, and are not restarted in a child.
 bool RocksDbThreadsAreGone() {
   static const ForkCheck first_use;
@@ -77,7 +81,7 @@ void EdgeDatabase::Post(Done done, Work work) {
   const auto shared = std::make_shared<Done>(std::move(done));
   const absl::Status posted =
       worker_->Post([work = std::move(work), shared](Edge& edge) mutable {
-        work(*edge.bucket("").place().submitter, std::move(*shared));
+        work(edge, std::move(*shared));
       });
   if (!posted.ok()) (*shared)(posted);
 }
@@ -85,7 +89,7 @@ void EdgeDatabase::Post(Done done, Work work) {
 void EdgeDatabase::Submit(Operation operation, const CallOptions& options,
                           absl::AnyInvocable<void(Result)> done) {
   Post(std::move(done), [operation = std::move(operation), options](
-                            Submitter& edge, auto then) mutable {
+                            Edge& edge, auto then) mutable {
     edge.Submit(std::move(operation), options, std::move(then));
   });
 }
@@ -94,18 +98,17 @@ void EdgeDatabase::SubmitList(replica::ListRequest request,
                               const CallOptions& options,
                               internal::OnAnswer<replica::ListReply> done) {
   Post(std::move(done),
-       [request = std::move(request), options](Submitter& edge, auto then) {
-         edge.lister().SubmitList(request, options, std::move(then));
+       [request = std::move(request), options](Edge& edge, auto then) {
+         ListerOf(edge).SubmitList(request, options, std::move(then));
        });
 }
 
 void EdgeDatabase::SubmitIndexes(
     replica::IndexRequest request,
     internal::OnAnswer<std::vector<replica::IndexDefinition>> done) {
-  Post(std::move(done),
-       [request = std::move(request)](Submitter& edge, auto then) {
-         edge.lister().SubmitIndexes(request, std::move(then));
-       });
+  Post(std::move(done), [request = std::move(request)](Edge& edge, auto then) {
+    ListerOf(edge).SubmitIndexes(request, std::move(then));
+  });
 }
 
 absl::Status EdgeDatabase::OpenLive(const std::string& bucket,

@@ -53,12 +53,13 @@ void Caller::Submit(Operation operation, const CallOptions& options,
                      : done(read.status());
   }
   if (edge_ != nullptr) {
-    Result result = edge_->Execute(std::move(operation), options);
-    if (result.ok()) {
-      const auto held = [](const auto& reply) { return reply.receipt.held; };
-      least_held_ = std::max(least_held_, std::visit(held, *result));
-    }
-    return done(std::move(result));
+    return edge_->Submit(
+        std::move(operation), options,
+        [held = least_held_, done = std::move(done)](Result result) mutable {
+          const auto its = [](const auto& reply) { return reply.receipt.held; };
+          if (result.ok()) held->Note(std::visit(its, *result));
+          done(std::move(result));
+        });
   }
   if (session_ == nullptr) {
     return client().Submit(std::move(operation), options, std::move(done));
@@ -89,7 +90,7 @@ absl::StatusOr<Listing> Caller::List(const std::string& bucket,
     return page;
   }
   if (edge_ != nullptr) {
-    least_held_ = std::max(least_held_, edge_->Holds(bucket, prefix));
+    NoteHeld(edge_->Holds(bucket, prefix));
     return edge_->List(bucket, prefix, after, limit);
   }
   if (session_ == nullptr) {

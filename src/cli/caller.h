@@ -4,7 +4,7 @@
 #ifndef DOVETAIL_SRC_CLI_CALLER_H_
 #define DOVETAIL_SRC_CLI_CALLER_H_
 
-#include <algorithm>
+#include <atomic>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -67,8 +67,8 @@ class Caller final : public internal::Submitter {
   absl::Time Now();
 
   // Of an edge: the worst that it has said of what was read or removed so far.
-  Held least_held() const { return least_held_; }
-  void NoteHeld(Held held) { least_held_ = std::max(least_held_, held); }
+  Held least_held() const { return least_held_->value; }
+  void NoteHeld(Held held) { least_held_->Note(held); }
 
   bool has_session() const { return session_ != nullptr; }
   bool has_client() const { return client_ != nullptr; }
@@ -76,13 +76,23 @@ class Caller final : public internal::Submitter {
   Client& client();
 
  private:
+  // An edge's results arrive on two threads, and may outlive the caller.
+  struct LeastHeld {
+    void Note(Held held) {
+      Held known = value;
+      while (known < held && !value.compare_exchange_weak(known, held)) {
+      }
+    }
+    std::atomic<Held> value = Held::kWhole;
+  };
+
   // What the file holds.
   absl::Status Add(const std::string& saved);
 
   Client* const client_ = nullptr;
   Edge* const edge_ = nullptr;
   backup::BackupReader* const backup_ = nullptr;
-  Held least_held_ = Held::kWhole;
+  const std::shared_ptr<LeastHeld> least_held_ = std::make_shared<LeastHeld>();
   std::unique_ptr<CausalSession> session_;
   std::string file_;
   std::string added_;  // what that held when it was last read

@@ -181,7 +181,10 @@ absl::string_view WhyUnchanged(std::optional<crdt::Verb> verb) {
 std::string WrittenText(const replica::WriteReply& reply,
                         std::optional<crdt::Verb> verb) {
   const size_t acks = reply.receipt.nodes.size();
-  const size_t stand_ins = reply.receipt.stand_ins.size();
+  const size_t stand_ins =
+      std::ranges::count_if(reply.receipt.stand_ins, [&](replica::NodeId it) {
+        return std::ranges::contains(reply.receipt.nodes, it);
+      });
   std::string text = absl::StrCat(
       "ok, ", acks, acks == 1 ? " acknowledgement" : " acknowledgements");
   if (acks == 0) text = "ok, on this device";
@@ -190,6 +193,8 @@ std::string WrittenText(const replica::WriteReply& reply,
     absl::StrAppend(
         &text, "; ", stand_ins, " of them by ",
         stand_ins == 1 ? "a stand-in, not an owner" : "stand-ins, not owners");
+  } else if (!reply.receipt.stand_ins.empty()) {
+    text += "; a stand-in answered its read, not an owner";
   }
   if (!reply.not_observed.empty() && reply.not_observed.front()) {
     absl::StrAppend(&text, "; ", WhyUnchanged(verb));

@@ -96,7 +96,7 @@ The value `default` removes a property. A request overrides the properties of it
 bucket, except for value-bytes-max, which is a limit. ttl applies to new objects.
 The replication factor (N) is set by the ring and is the same for all buckets;
 `dovetail bucket describe` shows it.
-  dovetail bucket create orders --w all --durability fsync
+  dovetail bucket create orders --w all --quorums strict
   dovetail bucket update orders --w default --timeout 1s)";
 
 namespace {

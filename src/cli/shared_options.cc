@@ -31,8 +31,9 @@ void SharedOptions::AddTo(CLI::App& app) {
                "not own the key; writes from authenticated clients are still\n"
                "forwarded to an owner");
   app.add_option("--durability", durability,
-                 "when to acknowledge a write: wal (in the write-ahead log,\n"
-                 "fsynced within a second), fsync (on disk), or default")
+                 "when to acknowledge a write: fsync (on disk), wal (in the\n"
+                 "write-ahead log, fsynced within a second), or default (fsync,\n"
+                 "unless the bucket or the node is set otherwise)")
       ->capture_default_str();
   app.add_option("--timeout", timeout,
                  "timeout per operation, e.g. 500ms or 2s");

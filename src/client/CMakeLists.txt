@@ -14,7 +14,6 @@ add_library(dovetail_client STATIC
   operations/handle_calls.cc
   routing/failover.cc
   routing/movable_reads.cc
-  routing/retry_barrier.cc
   routing/router.cc
   routing/routes.cc
   routing/slow_nodes.cc

@@ -14,6 +14,8 @@
 //  - Operations that are in flight at the same time, from any thread, share
 //    calls to the node; one at a time costs a round trip, a thousand together
 //    not much more.
+//  - Its writes to one key take effect in the order of their submission, and
+//    its reads show its own acknowledged writes, or fail (docs/semantics.md).
 //  - It asks a node who owns what, and sends each operation straight to an
 //    owner of its partition, near ones first (ClientOptions::zone and region).
 //    It follows when the ring changes, and passes over owners that are down.
@@ -216,7 +218,7 @@ class Client {
   // As List, for many at once.
   void SubmitList(replica::ListRequest request, const CallOptions& options,
                   absl::AnyInvocable<void(absl::StatusOr<Listing>)> done);
-  // Runs all, independently of each other, and waits. Results in order.
+  // Runs all, and waits. Each succeeds or fails by itself. Results in order.
   std::vector<Result> Execute(std::vector<Operation> operations,
                               const CallOptions& options = {});
 

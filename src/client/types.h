@@ -100,7 +100,7 @@ struct ReadOptions {
 
 struct WriteOptions {
   Level w = {};
-  // Unsaid: as the bucket says, kWal if it says nothing.
+  // Unsaid: as the bucket says, else as the node does: kFsync by default.
   std::optional<Durability> durability = std::nullopt;
   absl::Duration timeout = absl::ZeroDuration();
   std::optional<Token> token = std::nullopt;

@@ -4,7 +4,7 @@ add_library(dovetail_edge STATIC
   core/edge_core.cc core/edge_lister.cc core/edge_status.cc core/pending_lists.cc
   core/sessions.cc core/settings.cc core/sync_errors.cc core/sync_wait.cc
   core/uplink.cc
-  directory.cc edge.cc edge_thread.cc live_feed.cc)
+  directory.cc edge.cc edge_thread.cc group_commit.cc live_feed.cc)
 target_include_directories(dovetail_edge PUBLIC
   $<BUILD_INTERFACE:${CMAKE_CURRENT_SOURCE_DIR}/c>
   $<BUILD_INTERFACE:${CMAKE_CURRENT_SOURCE_DIR}/include>)

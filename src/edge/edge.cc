@@ -12,6 +12,7 @@
 #include "src/edge/core/sessions.h"
 #include "src/edge/directory.h"
 #include "src/edge/edge_thread.h"
+#include "src/edge/group_commit.h"
 #include "src/edge/live_feed.h"
 
 namespace dovetail {
@@ -22,11 +23,14 @@ class Edge::Impl final : public internal::Submitter {
        const EdgeOptions& options)
       : thread(std::move(storage), options) {}
 
-  Result Execute(Operation operation, const CallOptions& options) {
+  Operation WithPositions(Operation operation) {
     if (auto* const write = std::get_if<replica::WriteRequest>(&operation)) {
       for (Mutation& one : write->operations) net::SeedPositions(one, source());
     }
-    return core.Execute(std::move(operation), options);
+    return operation;
+  }
+  Result Execute(Operation operation, const CallOptions& options) {
+    return commits.Execute(WithPositions(std::move(operation)), options);
   }
   void Submit(Operation operation, const CallOptions& options,
               absl::AnyInvocable<void(Result)> done) override {
@@ -38,6 +42,7 @@ class Edge::Impl final : public internal::Submitter {
 
   internal::EdgeThread thread;
   internal::EdgeCore& core = thread.core();
+  internal::GroupCommit commits{core};
 };
 
 absl::Status Edge::Wipe(const std::string& directory, bool force) {
@@ -86,6 +91,12 @@ absl::StatusOr<Listing> Edge::List(absl::string_view bucket,
 
 Result Edge::Execute(Operation operation, const CallOptions& options) {
   return impl_->Execute(std::move(operation), options);
+}
+
+void Edge::Submit(Operation operation, const CallOptions& options,
+                  absl::AnyInvocable<void(Result)> done) {
+  impl_->commits.Submit(impl_->WithPositions(std::move(operation)), options,
+                        std::move(done));
 }
 
 absl::Status Edge::Subscribe(absl::string_view bucket,

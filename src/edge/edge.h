@@ -24,6 +24,7 @@
 #include <string>
 #include <vector>
 
+#include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
@@ -59,7 +60,7 @@ struct EdgeOptions {
   // False: it uses the network during SyncNow() only.
   bool sync_by_itself = true;
   // Of writes that name none.
-  Durability durability = Durability::kWal;
+  Durability durability = Durability::kFsync;
   // Of the writes that wait for the cluster: some two million small ones.
   uint64_t pending_bytes_max = 256 << 20;
   // The cluster's, until the first contact. A wrong number loses nothing; one
@@ -173,6 +174,11 @@ class Edge {
       absl::string_view bucket, absl::string_view prefix,
       const std::optional<ObjectId>& after = std::nullopt, uint32_t limit = 0);
   Result Execute(Operation operation, const CallOptions& options = {});
+  // Applies it before it returns, but does not wait for the disk, so that many
+  // writes share an fsync. `done` may run on another thread, at the latest when
+  // the edge is destroyed, and must not destroy it.
+  void Submit(Operation operation, const CallOptions& options,
+              absl::AnyInvocable<void(Result)> done);
 
   // From now on the edge mirrors the keys of `bucket` that start with `prefix`,
   // also after a restart. Needs no network. A prefix with a whole {tag} is
@@ -205,7 +211,7 @@ class Edge {
                                                   const DocumentQuery& query,
                                                   OnLiveResult changed);
 
-  // Has all writes so far outlive a power failure, as they do within a second.
+  // Fsyncs the writes that asked for kWal, now instead of within a second.
   absl::Status Flush();
 
   // Sends what is pending, refused writes too, and then fetches what has

@@ -18,6 +18,9 @@ TEST_CASE("dovetail: stand-ins are told from owners, and named in JSON") {
   reply.receipt.stand_ins = {NodeId{4}, NodeId{5}};
   CHECK(WrittenText(reply) ==
         "ok, 3 acknowledgements; 2 of them by stand-ins, not owners");
+  reply.receipt.stand_ins = {NodeId{6}};
+  CHECK(WrittenText(reply) ==
+        "ok, 3 acknowledgements; a stand-in answered its read, not an owner");
   reply.receipt.stand_ins = {NodeId{4}};
   reply.receipt.durability = Durability::kFsync;
   reply.not_observed = {true};

@@ -202,15 +202,19 @@ TEST_CASE("Client codec: options survive the wire, timeouts rounded up") {
 }
 
 TEST_CASE(
-    "Client codec: durability unsaid stays so, and of an older client it is") {
+    "Client codec: `wal` counts only if the client says that it means it") {
   capnp::MallocMessageBuilder message;
   auto root = message.initRoot<wire::ExecuteRequest>();
   EncodeExecute({}, {}, root);
   CHECK(!DecodeExecute(root.asReader())->options.durability.has_value());
   // What an older node reads.
   CHECK(root.getOptions().getDurability() == wire::Durability::WAL);
-  // An older client sets nothing, and means `wal`.
-  root.getOptions().setDurabilityUnsaid(false);
+  // A generated client that sets only other options.
+  root.initOptions().setTimeoutMs(100);
+  CHECK(!DecodeExecute(root.asReader())->options.durability.has_value());
+  EncodeExecute(
+      {}, {.read = {}, .write = {}, .durability = replica::Durability::kWal},
+      root);
   CHECK(DecodeExecute(root.asReader())->options.durability ==
         replica::Durability::kWal);
   // A stock RPC client may send no options at all.

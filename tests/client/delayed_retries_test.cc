@@ -1,6 +1,7 @@
 // The order of writes when a node refuses one with a retry delay.
 #include <doctest/doctest.h>
 
+#include <algorithm>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
@@ -47,6 +48,9 @@ struct RefusingNode {
     auto result = Start(*db, operation);
     Await([&] { return node.keys().size() > received; });
     return result;
+  }
+  void AwaitArrival(const std::string& key) const {
+    Await([&] { return std::ranges::contains(node.keys(), key); });
   }
   // The read uses the same connection, so earlier replies arrive first.
   void AwaitReplies() const {
@@ -102,30 +106,55 @@ TEST_CASE("Delayed retries: a write that was still queued lands last") {
   CHECK(story.ValueOf("k") == 1);
 }
 
-TEST_CASE("Delayed retries: refused calls keep their order for any delays") {
-  for (const bool is_first_longer : {false, true}) {
-    INFO("the first delay is longer: ", is_first_longer);
-    const absl::Duration first = (is_first_longer ? 2 : 1) * kShortDelay;
+TEST_CASE("Delayed retries: the writes of one call keep their order") {
+  for (const size_t refused : {1, 2}) {
+    CAPTURE(refused);
     RefusingNode story;
     story.node.Hold();
-    auto earlier = story.StartRefused(ResetCounter("k"), first);
-    auto later = story.StartRefused(AddOne("k"), 3 * kShortDelay - first);
+    auto first = Start(*story.db, ResetCounter("k"));
+    story.AwaitArrival("k");
+    auto earlier = Start(*story.db, ResetCounter("k"));
+    auto later = Start(*story.db, AddOne("k"));
+    auto unrelated = Start(*story.db, AddOne("j"));
+    story.AwaitArrival("j");
+    story.node.Refuse(
+        refused,
+        replica::WithRetryAfter(absl::UnavailableError("busy"), kShortDelay));
     story.node.Release();
-    CHECK(earlier.get().ok());
     CHECK(later.get().ok());
+    // If only it was refused, a retry would undo the later write.
+    const Result result = earlier.get();
+    CHECK(result.ok() == (refused == 2));
+    CHECK_FALSE(net::MayHaveTakenEffect(result.status()));
     CHECK(story.ValueOf("k") == 1);
+    CHECK(story.node.call_sizes().at(2) == 2);
   }
 }
 
-TEST_CASE("Delayed retries: a retry does not wait for that of a later write") {
+TEST_CASE("Delayed retries: a condition shares no call with other writes") {
   RefusingNode story;
   story.node.Hold();
-  auto earlier = story.StartRefused(ResetCounter("k"), kShortDelay);
-  auto later = story.StartRefused(AddOne("k"), replica::kRetryAfterMax);
+  auto first = Start(*story.db, ResetCounter("k"));
+  story.AwaitArrival("k");
+  auto conditional =
+      Start(*story.db, ChangeCounter("k", crdt::Verb::kRequireAbsent));
+  auto last = Start(*story.db, AddOne("k"));
   story.node.Release();
-  CHECK(earlier.get().ok());
-  CHECK(story.node.keys() == std::vector<std::string>{"", "", "k"});
-  CHECK(later.wait_for(std::chrono::seconds(0)) != std::future_status::ready);
+  CHECK(last.get().ok());
+  CHECK(story.node.call_sizes() == std::vector<size_t>{1, 1, 1});
+}
+
+TEST_CASE("Delayed retries: increments do not wait for each other") {
+  RefusingNode story;
+  story.node.Hold();
+  std::vector<std::future<Result>> results;
+  for (size_t sent = 1; sent <= 3; ++sent) {
+    results.push_back(Start(*story.db, AddOne("k")));
+    Await([&] { return story.node.keys().size() == sent; });
+  }
+  story.node.Release();
+  for (auto& result : results) CHECK(result.get().ok());
+  CHECK(story.ValueOf("k") == 3);
 }
 
 TEST_CASE("Delayed retries: a waiting batch is not overtaken on any key") {
@@ -177,18 +206,16 @@ TEST_CASE("Delayed retries: what happens during a long delay") {
   }
 }
 
-// The client resends the earlier write anyway: see "Retries after a delay" in
-// docs/decisions.md.
-TEST_CASE("Delayed retries: a retry undoes no write that was already sent" *
-          doctest::should_fail()) {
+TEST_CASE("Delayed retries: a retry undoes no write that was already sent") {
   RefusingNode story;
   story.node.Hold();
   auto earlier = story.StartRefused(ResetCounter("k"), kShortDelay);
   auto later = Start(*story.db, AddOne("k"));
-  Await([&] { return story.node.keys().size() == 2; });
+  auto unrelated = Start(*story.db, AddOne("j"));
+  story.AwaitArrival("j");
   story.node.Release();
-  earlier.wait();
-  later.wait();
+  CHECK(earlier.get().ok());
+  CHECK(later.get().ok());
   CHECK(story.ValueOf("k") == 1);
 }
 

@@ -72,6 +72,41 @@ TEST_CASE("Edge: handles, batches and listings work offline, over a restart") {
   CHECK(edge->Status().pending() == 3);
 }
 
+TEST_CASE("Edge: writes in flight keep their order, and end on disk") {
+  const ScratchFolder folder;
+  auto edge = MustOpen(folder);
+  constexpr int kWrites = 200;
+  std::atomic<int> on_disk = 0;
+  for (int i = 1; i <= kWrites; ++i) {
+    Mutation write;
+    write.object = {"b", "k", Type::kRegister};
+    write.verb = crdt::Verb::kWrite;
+    write.value = absl::StrCat(i);
+    edge->Submit(replica::WriteRequest{{write}}, {}, [&](const Result& result) {
+      on_disk += result.ok() &&
+                 std::get<replica::WriteReply>(*result).receipt.durability ==
+                     Durability::kFsync;
+    });
+  }
+  CHECK(edge->bucket("b").reg("k").Read()->value == absl::StrCat(kWrites));
+  edge.reset();
+  CHECK(on_disk == kWrites);
+}
+
+TEST_CASE("Edge: a removal of what it has not downloaded is refused") {
+  const ScratchFolder folder;
+  auto edge = MustOpen(folder);
+  const auto bucket = edge->bucket("b");
+  for (const bool is_subscribed : {false, true}) {
+    if (is_subscribed) REQUIRE(edge->Subscribe("b", "").ok());
+    CHECK(absl::IsFailedPrecondition(bucket.reg("k").Delete().status()));
+    CHECK(absl::IsFailedPrecondition(bucket.set("k").Remove("a").status()));
+    CHECK(absl::IsFailedPrecondition(bucket.counter("k").Reset().status()));
+  }
+  REQUIRE(bucket.set("k").Add("a").ok());
+  CHECK(bucket.set("k").Remove("a").ok());
+}
+
 TEST_CASE("Edge: what cannot be opened says why, and nothing is made") {
   const ScratchFolder folder;
   const auto fails = [&](const std::string& path, const EdgeOptions& options,

@@ -71,6 +71,39 @@ test("a write that has resolved survives a crash and a reload", async (t) => {
   equal(await server.counter(key).read(), 21n);
 });
 
+test("a write shows at once, and resolves when it is on disk", async (t) => {
+  const { tabs } = await newTabs(t, 1, { autoSync: false });
+  const outcome = await tabs[0].evaluate(async () => {
+    let shown;
+    notes.counter(mine).live(({ value }) => (shown = value));
+    await until(() => shown === 0n);
+    const [{ name }] = await indexedDB.databases();
+    const opening = indexedDB.open(name);
+    await new Promise((opened) => (opening.onsuccess = opened));
+    // No other transaction commits while this one has a request under way.
+    const log = opening.result.transaction("log", "readwrite").objectStore("log");
+    let blocks = true;
+    const block = () => blocks && (log.count().onsuccess = block);
+    block();
+    const durabilities = [];
+    const { transaction } = IDBDatabase.prototype;
+    IDBDatabase.prototype.transaction = function (store, mode, options) {
+      durabilities.push(options?.durability);
+      return transaction.call(this, store, mode, options);
+    };
+    let hasResolved = false;
+    const write = notes.counter(mine).add(1);
+    write.then(() => (hasResolved = true));
+    await until(() => shown === 1n);
+    const resolvedEarly = hasResolved;
+    blocks = false;
+    await write;
+    opening.result.close();
+    return { resolvedEarly, isStrict: durabilities.includes("strict") };
+  });
+  deepEqual(outcome, { resolvedEarly: false, isStrict: true });
+});
+
 test("live values follow other tabs and the cluster, under any leader", async (t) => {
   const { tabs, server, key } = await newTabs(t, 3);
   await tabs[2].evaluate(() => {

@@ -99,8 +99,9 @@ class Cluster {
   // "{a, b}" and the like, of the object `key` of `type` at `node` alone.
   std::string Show(uint32_t node, crdt::Type type, std::string key);
 
+  // Without an fsync, so that W(1) is answered in its own turn.
   static RequestOptions W(uint32_t w) {
-    return {Level::One(), Level::Count(w), {}, {}};
+    return {Level::One(), Level::Count(w), {}, Durability::kWal};
   }
   static RequestOptions R(uint32_t r) { return {Level::Count(r), {}, {}, {}}; }
 

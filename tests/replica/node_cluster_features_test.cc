@@ -15,6 +15,9 @@ namespace {
 
 constexpr FeatureSet kNew = FeatureSet::All();
 constexpr FeatureSet kOld = FeatureSet::FromBits(0xfff);  // release 0.1.1
+constexpr FeatureSet kRelease040 = kNew.Without(kAutomaticFeatures);
+constexpr FeatureSet kOfNewCluster =
+    FeatureSet::FromBits(kDefaultFeatures.bits() | kAutomaticFeatures.bits());
 
 RingMember MemberNumber(size_t i) {
   RingMember member;
@@ -148,7 +151,8 @@ class Nodes : public sim::ScriptedCluster {
       if (runs(j)) SetCut(i, j, true);
     }
     machine(i).features = hello.features;
-    machine(i).reads_announcements = hello.features == kNew;
+    machine(i).reads_announcements =
+        hello.features == kNew || hello.features == kRelease040;
     files.announcements.Record(NodeId{i}, hello);
     files.WriteTo(disk(i));
     Start(i);
@@ -173,15 +177,15 @@ TEST_CASE("Features: a new cluster has them once its founders have met") {
   nodes.Restart(1, kNew);
   nodes.Link(1, 3);
   nodes.Settle();
-  CHECK(nodes.Enabled(1) == kDefaultFeatures);
-  CHECK(nodes.Enabled(3) == kDefaultFeatures);
+  CHECK(nodes.Enabled(1) == kOfNewCluster);
+  CHECK(nodes.Enabled(3) == kOfNewCluster);
 
   nodes.Join(4, kNew, 1);
   REQUIRE(nodes.CommitJoin(1, 4).ok());
   nodes.StartEmpty(2, kNew, FirstConfig(1, 3));
   nodes.Heal();
   for (size_t i = 1; i <= 4; ++i) {
-    CHECK(nodes.Enabled(i) == kDefaultFeatures);
+    CHECK(nodes.Enabled(i) == kOfNewCluster);
   }
 }
 
@@ -232,7 +236,7 @@ TEST_CASE("Features: an earlier release cannot join a cluster that has them") {
   nodes.Settle();
   CHECK(absl::StrContains(nodes.refusal, "missing features: strings"));
   CHECK(absl::IsFailedPrecondition(nodes.CommitJoin(1, 2)));
-  CHECK(nodes.Enabled(1) == kDefaultFeatures);
+  CHECK(nodes.Enabled(1) == kOfNewCluster);
 }
 
 TEST_CASE("Features: finishing an upgrade goes by the latest announcements") {
@@ -261,6 +265,20 @@ TEST_CASE("Features: finishing an upgrade goes by the latest announcements") {
   CHECK(finish() == "OK");
   nodes.Heal();
   CHECK(kDefaultFeatures.Without(nodes.Enabled(3)).empty());
+}
+
+TEST_CASE("Features: the automatic one follows the last member's upgrade") {
+  Nodes nodes;
+  nodes.StartAll(3, kRelease040);
+  nodes.Heal();
+  REQUIRE(nodes[1].Enable(kDefaultFeatures, nodes.now()).ok());
+  for (size_t upgraded = 1; upgraded <= 3; ++upgraded) {
+    nodes.Heal();
+    for (size_t i = 1; i <= 3; ++i) CHECK(nodes.Enabled(i) == kDefaultFeatures);
+    nodes.Restart(upgraded, kNew);
+  }
+  nodes.Heal();
+  for (size_t i = 1; i <= 3; ++i) CHECK(nodes.Enabled(i) == kOfNewCluster);
 }
 
 TEST_CASE("Features: a restart remembers previous and staged members") {
@@ -327,7 +345,7 @@ TEST_CASE("Features: no history of faults changes those of a cluster" *
     Nodes nodes(seed);
     const size_t founders = 1 + seed % 4;
     const FeatureSet first = seed % 3 == 0 ? kNew : kOld;
-    const FeatureSet expected = first == kNew ? kDefaultFeatures : FeatureSet();
+    const FeatureSet expected = first == kNew ? kOfNewCluster : FeatureSet();
     nodes.StartAll(founders, first);
     nodes.Heal();
     for (size_t i = founders + 1; i <= 4; ++i) {

@@ -36,6 +36,7 @@ add_library(dovetail_simulator STATIC
   drawing/draw_faults.cc
   drawing/draw_leases.cc
   drawing/draw_operations.cc
+  drawing/draw_promises.cc
   drawing/draw_redis_types.cc
   drawing/draw_votes.cc
   drawing/liars.cc
@@ -76,6 +77,10 @@ add_library(dovetail_simulator STATIC
   workloads/linked_edge.cc
   workloads/node_connection.cc
   workloads/offline_writes.cc
+  workloads/fault_log.cc
+  workloads/promises.cc
+  workloads/single_store.cc
+  workloads/store_calls.cc
   workloads/queries.cc
   workloads/query_model.cc
   workloads/queues.cc
@@ -150,7 +155,7 @@ foreach(part RANGE 1 24)
     full_tier("sim: ${name}")
   endif()
 endforeach()
-foreach(profile autopilot leases documents queries conditions ttls schemas)
+foreach(profile autopilot leases documents queries conditions ttls schemas promises)
   sim_test("15 seeds of the profile ${profile} pass" dovetail-sim
     ${from} --seeds=15 --skip=1300 --profile=${profile} --brief)
   sim_test("15 more seeds of the profile ${profile} pass" dovetail-sim

@@ -39,6 +39,8 @@ const char* DescriptionOf(Guarantee guarantee) {
       return "Redis writes are kept";
     case Guarantee::kRedisOrder:
       return "Redis commands act as on one server";
+    case Guarantee::kPromises:
+      return "default settings act as one store";
   }
   return nullptr;
 }

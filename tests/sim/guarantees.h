@@ -31,6 +31,7 @@ enum class Guarantee : uint8_t {
   kTtls,
   kRedisWrites,
   kRedisOrder,
+  kPromises,
 };
 
 // Why a check does not apply. It is a literal, or empty if the check applies.

@@ -1,30 +1,18 @@
 #include "src/client/dispatch/delayed_retries.h"
 
 #include <algorithm>
-#include <limits>
-#include <span>
-#include <variant>
+#include <utility>
 
 #include "net/client_types.h"
-#include "replica/request.h"
-#include "src/client/dispatch/write_order.h"
 
 namespace dovetail::internal {
-namespace {
-
-std::span<const crdt::Operation> OrderedMutations(const Pending& pending) {
-  const auto* write = std::get_if<replica::WriteRequest>(&pending.operation);
-  if (write == nullptr || write->id) return {};
-  return write->operations;
-}
-
-}  // namespace
 
 std::optional<absl::Duration> DelayedRetries::RetryDelay(
     const Pending& pending, const Result& result, absl::Duration now) const {
   const auto hint = net::RetryAfterOf(result.status());
   if (!hint || net::MayHaveTakenEffect(result.status()) ||
-      pending.refused >= retries_max_ || now + 2 * *hint >= pending.deadline) {
+      !pending.ticket.MayRetry() || pending.refused >= retries_max_ ||
+      now + 2 * *hint >= pending.deadline) {
     return std::nullopt;
   }
   return hint;
@@ -39,7 +27,7 @@ std::optional<DelayedRetries::Group> DelayedRetries::AddRefused(
     if (const auto delay = RetryDelay(operations[i], results[i], now)) {
       group.delay = std::max(group.delay, *delay);
       ++operations[i].refused;
-      Add(group.id, std::move(operations[i]));
+      groups_[group.id].push_back(std::move(operations[i]));
       continue;
     }
     if (kept < i) {
@@ -54,46 +42,9 @@ std::optional<DelayedRetries::Group> DelayedRetries::AddRefused(
   return group;
 }
 
-void DelayedRetries::Add(GroupId id, Pending pending) {
-  for (const crdt::Operation& mutation : OrderedMutations(pending)) {
-    uint64_t& first =
-        blocked_.try_emplace({HashOfKey(mutation.object), id}, pending.sequence)
-            .first->second;
-    first = std::min(first, pending.sequence);
-  }
-  groups_[id].push_back(std::move(pending));
-}
-
-std::optional<DelayedRetries::GroupId> DelayedRetries::Blocker(
-    const Pending& pending) const {
-  return FindWriteBefore(pending.sequence, pending);
-}
-
-bool DelayedRetries::HasKeyOf(const Pending& pending) const {
-  return FindWriteBefore(std::numeric_limits<uint64_t>::max(), pending)
-      .has_value();
-}
-
-std::optional<DelayedRetries::GroupId> DelayedRetries::FindWriteBefore(
-    uint64_t sequence, const Pending& pending) const {
-  if (blocked_.empty()) return std::nullopt;
-  for (const crdt::Operation& mutation : OrderedMutations(pending)) {
-    const size_t key = HashOfKey(mutation.object);
-    for (auto it = blocked_.lower_bound({key, 0});
-         it != blocked_.end() && it->first.first == key; ++it) {
-      if (it->second < sequence) return it->first.second;
-    }
-  }
-  return std::nullopt;
-}
-
 std::vector<Pending> DelayedRetries::Take(GroupId id) {
   auto group = groups_.extract(id);
   if (group.empty()) return {};
-  for (const Pending& pending : group.mapped()) {
-    for (const crdt::Operation& mutation : OrderedMutations(pending))
-      blocked_.erase({HashOfKey(mutation.object), id});
-  }
   return std::move(group.mapped());
 }
 
@@ -102,7 +53,6 @@ std::vector<Pending> DelayedRetries::TakeAll() {
   for (auto& [id, group] : std::exchange(groups_, {})) {
     for (Pending& pending : group) all.push_back(std::move(pending));
   }
-  blocked_.clear();
   return all;
 }
 
@@ -118,7 +68,7 @@ std::vector<Pending> DelayedRetries::TakeExpired(absl::Duration now) {
       if (is_late(pending)) {
         expired.push_back(std::move(pending));
       } else {
-        Add(id, std::move(pending));
+        groups_[id].push_back(std::move(pending));
       }
     }
   }

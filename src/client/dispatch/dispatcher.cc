@@ -8,14 +8,11 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/string_view.h"
 #include "crdt/check.h"
-#include "net/wire/frame.h"
 #include "src/client/dispatch/make_lookup.h"
 
 namespace dovetail::internal {
 namespace {
 
-// One call: a quarter of a frame, so that one answer is never far behind.
-constexpr size_t kCallBytesMax = net::kClientFrameBytesMax / 4;
 // How late an answer may be before its connection is taken for dead: a node
 // answers at the deadline at the latest, so this is for the way there and back.
 constexpr absl::Duration kAnswerGrace = absl::Seconds(1);
@@ -66,10 +63,12 @@ Lookup ViewLookup(
                                       SteadyNow() + timeout);
 }
 
-Dispatcher::Dispatcher(Platform& platform, std::vector<net::Endpoint> nodes,
+Dispatcher::Dispatcher(Platform& platform, ClientWrites& writes,
+                       std::vector<net::Endpoint> nodes,
                        const ClientOptions& options, ConnectionEvents events,
                        absl::Duration pause_max, std::string session_secret)
     : platform_(platform),
+      writes_(writes),
       nodes_(std::move(nodes)),
       nodes_given_(nodes_.size()),
       options_(options),
@@ -318,8 +317,9 @@ std::vector<Pending> Dispatcher::TakeBack(Link& lost) {
 void Dispatcher::Pump() {
   if (greeted_) {
     while (!lookups_.empty()) SendLookup();
-    DelayBlocked();
-    while (!queue_.empty() && HasRoomForCall() && !Gathering()) SendCall();
+    for (HoldBlocked(); !queue_.empty() && HasRoomForCall() && !Gathering();
+         HoldBlocked())
+      SendCall();
   }
   ArmTimer();
 }
@@ -358,10 +358,12 @@ void Dispatcher::SendCall() {
          shape.TryAdd(queue_.front().operation, queue_.front().options,
                       queue_.front().weight)) {
     latest = std::max(latest, queue_.front().deadline);
+    queue_.front().ticket.OnSent(next_call_);
     call.operations.push_back(std::move(queue_.front()));
     queue_.pop_front();
-    DelayBlocked();
+    HoldBlocked();
   }
+  next_call_ = writes_.order.NewCall();
   call.overdue = latest + kAnswerGrace;
   operations.reserve(call.operations.size());
   for (const Pending& pending : call.operations) {
@@ -425,7 +427,11 @@ void Dispatcher::OnAnswer(Link& link, uint64_t id,
   }
   if (!results.ok())
     results = std::vector<Result>(operations.size(), results.status());
-  // First, or the next call could overtake them.
+  for (size_t i = 0; i < operations.size(); ++i) {
+    const absl::Status& status = (*results)[i].status();
+    operations[i].ticket.OnAnswered(status.ok() ||
+                                    net::MayHaveTakenEffect(status));
+  }
   if (const auto group = delayed_.AddRefused(operations, *results, SteadyNow()))
     ScheduleRetry(*group);
   Pump();  // the node works while the callbacks run
@@ -436,6 +442,8 @@ void Dispatcher::OnAnswer(Link& link, uint64_t id,
     } else if (events_.unavailable &&
                IsUnavailableWithoutEffect(result.status())) {
       events_.unavailable(std::move(operations[i]), link.id, result.status());
+    } else if (writes_.own.OnResult(operations[i], result, hello_.partitions)) {
+      writes_.order.Repeat(std::move(operations[i]));
     } else {
       if (events_.result) events_.result(operations[i], result);
       operations[i].done(std::move(result));
@@ -449,8 +457,10 @@ void Dispatcher::PutBack(std::vector<Pending> operations,
                          const absl::Status& why) {
   std::vector<Pending> again;
   std::vector<Pending> given_up;
-  for (Pending& each : operations)
+  for (Pending& each : operations) {
+    each.ticket.OnAnswered(/*may_have_taken_effect=*/false);
     (++each.sent < kSendsMax ? again : given_up).push_back(std::move(each));
+  }
   Requeue(std::move(again));
   for (Pending& each : given_up) each.done(why);
 }
@@ -464,11 +474,10 @@ void Dispatcher::ScheduleRetry(const DelayedRetries::Group& group) {
   });
 }
 
-void Dispatcher::DelayBlocked() {
-  while (!queue_.empty()) {
-    const auto blocker = delayed_.Blocker(queue_.front());
-    if (!blocker) return;
-    delayed_.Add(*blocker, std::move(queue_.front()));
+void Dispatcher::HoldBlocked() {
+  while (!queue_.empty() &&
+         !queue_.front().ticket.MayJoin(next_call_, hello_.orders_writes)) {
+    writes_.order.Hold(std::move(queue_.front()));
     queue_.pop_front();
   }
 }
@@ -545,8 +554,8 @@ void Dispatcher::FailExpired(absl::Duration now) {
   for (Pending& pending : expired) pending.done(why);
   for (Pending& pending : delayed) {
     pending.done(absl::UnavailableError(
-        "not sent before its deadline: the node asked to retry it, or an "
-        "earlier write to the same key, after a delay"));
+        "not sent before its deadline: the node asked to retry it after a "
+        "delay"));
   }
   for (Lookup& lookup : unasked) lookup.fail(why);
 }

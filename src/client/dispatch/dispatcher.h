@@ -15,7 +15,9 @@
 //    owes arrives by the old connection, as the stopping node sees to.
 //  - What an overloaded node has refused, with a hint, is sent again after that
 //    time and a random part of half of it, overload_retries times at the most.
-//    Later writes to its keys wait until then (delayed_retries.h).
+//  - An operation that would overtake an earlier write to its key is held back
+//    (write_order.h), and a read that may have missed one is repeated
+//    (own_writes.h).
 //  - Nothing waits longer than its deadline, except that a read gets one more
 //    second at the next node if the first stayed silent.
 #ifndef DOVETAIL_SRC_CLIENT_DISPATCH_DISPATCHER_H_
@@ -40,8 +42,10 @@
 #include "src/client/connection/session.h"
 #include "src/client/connection/steady_clock.h"
 #include "src/client/dispatch/delayed_retries.h"
+#include "src/client/dispatch/own_writes.h"
 #include "src/client/dispatch/packing.h"
 #include "src/client/dispatch/pending.h"
+#include "src/client/dispatch/write_order.h"
 
 namespace dovetail::internal {
 
@@ -104,14 +108,31 @@ struct ConnectionEvents {
       lookup_unavailable;
 };
 
+// What all connections of one client know of its writes.
+struct ClientWrites {
+  ClientWrites(Platform& platform, const ClientOptions& options,
+               WriteOrder::Resume resume)
+      : order(platform, options.operations_per_call_max, std::move(resume)) {}
+
+  // Once for each operation, in order of submission.
+  void Add(Pending& pending) {
+    order.Add(pending);
+    own.Prepare(pending);
+  }
+
+  WriteOrder order;
+  OwnWrites own;
+};
+
 class Dispatcher {
  public:
   static constexpr absl::Duration kPauseMax = absl::Seconds(1);
 
-  // Starts to dial. Not to be destroyed inside a callback of its own.
-  Dispatcher(Platform& platform, std::vector<net::Endpoint> nodes,
-             const ClientOptions& options, ConnectionEvents events,
-             absl::Duration pause_max = kPauseMax,
+  // Starts to dial. Not to be destroyed inside a callback of its own. The
+  // references must outlive it.
+  Dispatcher(Platform& platform, ClientWrites& writes,
+             std::vector<net::Endpoint> nodes, const ClientOptions& options,
+             ConnectionEvents events, absl::Duration pause_max = kPauseMax,
              std::string session_secret = "");
   Dispatcher(const Dispatcher&) = delete;
   Dispatcher& operator=(const Dispatcher&) = delete;
@@ -140,10 +161,6 @@ class Dispatcher {
   bool idle() const {
     return queue_.empty() && lookups_.empty() && delayed_.empty() &&
            leaving_.empty() && (link_ == nullptr || link_->idle());
-  }
-  // A write to a key of `pending` waits for a retry on this connection.
-  bool DelaysKeyOf(const Pending& pending) const {
-    return greeted_ && !delayed_.empty() && delayed_.HasKeyOf(pending);
   }
   // Includes the retries, whose delays end here.
   Waiting TakeWaiting();
@@ -195,8 +212,8 @@ class Dispatcher {
   // Whether the lookup goes to another node.
   bool OnLookupAnswer(Link& link, uint64_t id, const absl::Status& status);
   void ScheduleRetry(const DelayedRetries::Group& group);
-  // Moves the first operations of the queue behind the retries they wait for.
-  void DelayBlocked();
+  // Takes from the front of the queue what may not join the next call.
+  void HoldBlocked();
   // Returns `operations` to the queue, ahead of those that were added later.
   void Requeue(std::vector<Pending> operations);
   // Has what a stopping node refused done by the next one; what has been
@@ -224,6 +241,7 @@ class Dispatcher {
   void After(absl::Duration delay, std::function<void()> task);
 
   Platform& platform_;
+  ClientWrites& writes_;
   std::vector<net::Endpoint> nodes_;
   const size_t nodes_given_;  // the others are fallbacks
   const ClientOptions options_;
@@ -252,6 +270,7 @@ class Dispatcher {
   uint64_t next_sequence_ = 0;
   std::deque<Lookup> lookups_;
   uint64_t next_id_ = 0;
+  uint64_t next_call_ = writes_.order.NewCall();
   DelayedRetries delayed_;
   absl::Duration last_call_ = -absl::InfiniteDuration();
   bool gathering_ = false;  // a Pump() is scheduled

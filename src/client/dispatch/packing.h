@@ -8,9 +8,13 @@
 
 #include <cstddef>
 
+#include "net/wire/frame.h"
 #include "src/client/types.h"
 
 namespace dovetail::internal {
+
+// One call: a quarter of a frame, so that one answer is never far behind.
+inline constexpr size_t kCallBytesMax = net::kClientFrameBytesMax / 4;
 
 // What an operation takes of a call's limits.
 struct Weight {

@@ -3,7 +3,6 @@
 #define DOVETAIL_SRC_CLIENT_DISPATCH_PENDING_H_
 
 #include <cstdint>
-#include <memory>
 #include <optional>
 
 #include "absl/functional/any_invocable.h"
@@ -13,6 +12,9 @@
 #include "src/client/types.h"
 
 namespace dovetail::internal {
+
+// Which of the client's writes a read's session token lists (own_writes.h).
+enum class OwnWritesToken : uint8_t { kNone, kSloppy, kAll };
 
 // An operation from its submission to its result.
 struct Pending {
@@ -24,8 +26,11 @@ struct Pending {
   // Connections that were lost with it, and nodes that were stopping.
   uint32_t sent = 0;
   uint32_t refused = 0;  // times, for overload
-  // Of a write that may fail over.
-  std::unique_ptr<WriteOrder::Ticket> order = nullptr;
+  WriteOrder::Ticket ticket = {};
+  OwnWritesToken own_writes = OwnWritesToken::kNone;
+  bool had_session = false;  // before it got that token
+  // Of an earlier write to its key, if it should go there too.
+  std::optional<replica::NodeId> coordinator = std::nullopt;
   // The node at which it was unavailable, once it has failed over.
   std::optional<replica::NodeId> failed_at = std::nullopt;
   // The order in which its dispatcher received it.

@@ -25,7 +25,13 @@ class TurnCaller final : public Caller, public Lister {
       : platform_(platform),
         timeout_(options.timeout),
         in_flight_(options),
-        dispatcher_(platform, std::move(nodes), options, std::move(events)) {}
+        writes_(platform, options,
+                [this](std::vector<Pending> ready) {
+                  for (Pending& one : ready) dispatcher_.Add(std::move(one));
+                  dispatcher_.Pump();
+                }),
+        dispatcher_(platform, writes_, std::move(nodes), options,
+                    std::move(events)) {}
 
   ~TurnCaller() override { Stop(); }
 
@@ -47,12 +53,14 @@ class TurnCaller final : public Caller, public Lister {
     const Weight weight = Weigh(operation);
     if (absl::Status room = in_flight_.Reserve(weight); !room.ok())
       return done(std::move(room));
-    Add(Pending{std::move(operation), options, weight,
-                Deadline(options.timeout),
-                [this, weight, done = std::move(done)](Result result) mutable {
-                  in_flight_.Release(weight);
-                  done(std::move(result));
-                }});
+    Pending pending{
+        std::move(operation), options, weight, Deadline(options.timeout),
+        [this, weight, done = std::move(done)](Result result) mutable {
+          in_flight_.Release(weight);
+          done(std::move(result));
+        }};
+    writes_.Add(pending);
+    Add(std::move(pending));
   }
   void SubmitList(replica::ListRequest request, const CallOptions& options,
                   OnAnswer<replica::ListReply> done) override {
@@ -84,7 +92,9 @@ class TurnCaller final : public Caller, public Lister {
            (timeout > absl::ZeroDuration() ? timeout : timeout_);
   }
   void Stop() override {
-    if (std::exchange(running_, nullptr) != nullptr) dispatcher_.Shutdown();
+    if (std::exchange(running_, nullptr) == nullptr) return;
+    writes_.order.Shutdown();
+    dispatcher_.Shutdown();
   }
   uint64_t connection() const override { return dispatcher_.epoch(); }
   void NextNode() override { dispatcher_.NextNode(); }
@@ -100,6 +110,7 @@ class TurnCaller final : public Caller, public Lister {
   Platform& platform_;
   const absl::Duration timeout_;
   InFlight in_flight_;
+  ClientWrites writes_;
   Dispatcher dispatcher_;
   bool will_pump_ = false;
   std::shared_ptr<char> running_ = std::make_shared<char>();

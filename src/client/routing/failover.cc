@@ -101,7 +101,7 @@ void Failover::Ask(const net::Endpoint& address) {
     if (!status.ok()) report(status);
   };
   probes_.push_back(std::make_unique<Dispatcher>(
-      platform_, std::vector{address}, options_, std::move(events)));
+      platform_, writes_, std::vector{address}, options_, std::move(events)));
   probes_.back()->Add(ViewLookup(2 * options_.connect_timeout, report));
   probes_.back()->Pump();
 }

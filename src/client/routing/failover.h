@@ -39,9 +39,11 @@ class Failover {
   using Resume = absl::AnyInvocable<void(bool in_time)>;
 
   // The references must outlive it, and it must live as long as timers run.
-  Failover(Platform& platform, std::vector<net::Endpoint> nodes,
-           const ClientOptions& options, Events events)
+  Failover(Platform& platform, ClientWrites& writes,
+           std::vector<net::Endpoint> nodes, const ClientOptions& options,
+           Events events)
       : platform_(platform),
+        writes_(writes),
         nodes_(std::move(nodes)),
         options_(options),
         events_(std::move(events)) {}
@@ -73,6 +75,7 @@ class Failover {
   void ResumeAll(bool in_time);
 
   Platform& platform_;
+  ClientWrites& writes_;
   const std::vector<net::Endpoint> nodes_;  // that the user listed
   const ClientOptions& options_;
   const Events events_;

@@ -67,7 +67,7 @@ Router::Router(net::EventLoop& loop, const std::vector<net::Endpoint>& nodes,
       options_(options),
       session_secret_(who.session_secret),
       platform_(loop, who),
-      barrier_(platform_, [this](std::vector<Pending> ready) {
+      writes_(platform_, options_, [this](std::vector<Pending> ready) {
         for (Pending& pending : ready) Place(std::move(pending));
         Pump();
       }) {
@@ -92,7 +92,7 @@ Router::Router(net::EventLoop& loop, const std::vector<net::Endpoint>& nodes,
     if (session_secret_.empty()) RetryUnavailable(events);
     loop_.After(options_.view_refresh, [this] { OnTick(); });
   }
-  home_ = std::make_unique<Dispatcher>(platform_, nodes, options_,
+  home_ = std::make_unique<Dispatcher>(platform_, writes_, nodes, options_,
                                        std::move(events), Dispatcher::kPauseMax,
                                        session_secret_);
 }
@@ -100,58 +100,48 @@ Router::Router(net::EventLoop& loop, const std::vector<net::Endpoint>& nodes,
 // --- Which connection ------------------------------------------------------
 
 void Router::Add(Pending pending) {
-  // A write with a ticket is being placed again: it is the retry, or older.
-  if (pending.order == nullptr && barrier_.Blocks(pending))
-    return barrier_.Hold(std::move(pending));
+  writes_.Add(pending);
   Place(std::move(pending));
 }
 
 void Router::Place(Pending pending) {
   if (failover_) failover_->NoteRequest(pending.options.here, IsLocal(pending));
   if (MayMove(pending)) return held_reads_.push_back(std::move(pending));
-  if (failover_ && pending.order == nullptr && IsMutation(pending.operation)) {
-    pending.order =
-        order_.Add(std::get<replica::WriteRequest>(pending.operation));
-    // A write must not overtake a read of its key.
-    if (std::ranges::any_of(held_reads_, [this](const Pending& read) {
-          return order_.IsWriting(*PlacedBy(read));
-        })) {
-      PlaceHeldReads();
-    }
+  // A write must not overtake a read of its key.
+  if (IsMutation(pending.operation) &&
+      std::ranges::any_of(held_reads_, [this](const Pending& read) {
+        return writes_.order.IsWriting(*PlacedBy(read));
+      })) {
+    PlaceHeldReads();
   }
-  Dispatcher* const delaying = Delaying(pending);
-  Dispatcher& target = delaying != nullptr ? *delaying : Target(pending);
+  Dispatcher& target = Target(pending);
   target.Add(std::move(pending));
 }
 
-Dispatcher* Router::Delaying(const Pending& pending) {
-  if (!routes_ || !IsMutation(pending.operation) || pending.failed_at)
+Dispatcher* Router::Coordinator(const Pending& pending) {
+  if (!pending.coordinator || pending.coordinator == pending.failed_at)
     return nullptr;
-  if (home_->DelaysKeyOf(pending)) return home_.get();
-  const crdt::ObjectId* const object = PlacedBy(pending);
-  if (object == nullptr) return nullptr;
-  const bool local = IsLocal(pending);
-  for (const Routes::Owner& owner : routes_->Owners(replica::PartitionOf(
-           object->bucket, object->key, routes_->partitions()))) {
-    if (local && owner.nearness == Nearness::kElsewhere) break;
-    Dispatcher* const connection = nodes_.at(owner.node).connection.get();
-    if (connection != nullptr && connection->DelaysKeyOf(pending))
-      return connection;
-  }
-  return nullptr;
+  const auto node = nodes_.find(*pending.coordinator);
+  if (node == nodes_.end()) return nullptr;
+  // A local level means the region of the node that is asked.
+  if (IsLocal(pending) && !here_.region.empty() &&
+      FindMember(ring_->ring(), node->first)->region != here_.region)
+    return nullptr;
+  return Ready(node->first, node->second);
 }
 
 bool Router::MayMove(const Pending& pending) const {
   const crdt::ObjectId* const object = PlacedBy(pending);
   return routes_ && object != nullptr && !pending.failed_at &&
-         held_reads_.size() < kHeldReadsMax &&
-         movable_.MayMove(pending, SteadyNow()) && !order_.IsWriting(*object);
+         !pending.coordinator && held_reads_.size() < kHeldReadsMax &&
+         movable_.MayMove(pending, SteadyNow()) &&
+         !writes_.order.IsWriting(*object);
 }
 
 Dispatcher& Router::SharedTarget(const Pending& pending) {
   Dispatcher& target = Target(pending);
   const crdt::ObjectId& object = *PlacedBy(pending);
-  if (target.has_queued() || order_.IsWriting(object)) return target;
+  if (target.has_queued() || writes_.order.IsWriting(object)) return target;
   const auto owners = routes_->Owners(
       replica::PartitionOf(object.bucket, object.key, routes_->partitions()));
   for (const Routes::Owner& owner : owners) {
@@ -190,6 +180,7 @@ Dispatcher& Router::Target(const Pending& pending) {
   if (!routes_.has_value()) return *home_;
   const crdt::ObjectId* object = PlacedBy(pending);
   if (object == nullptr) return *home_;
+  if (Dispatcher* const coordinator = Coordinator(pending)) return *coordinator;
   const replica::PartitionId partition =
       replica::PartitionOf(object->bucket, object->key, routes_->partitions());
   const bool local = IsLocal(pending);
@@ -291,7 +282,7 @@ std::unique_ptr<Dispatcher> Router::Open(NodeId id,
   RetryUnavailable(events);
   TellRing(events);
   return std::make_unique<Dispatcher>(
-      platform_, std::vector<net::Endpoint>{address}, options_,
+      platform_, writes_, std::vector<net::Endpoint>{address}, options_,
       std::move(events), kOwnerPauseMax, session_secret_);
 }
 
@@ -304,7 +295,7 @@ void Router::OnOwnerHello(NodeId id) {
 
 void Router::OnLost(Waiting waiting) {
   Refresh();
-  for (Pending& pending : waiting.operations) Add(std::move(pending));
+  for (Pending& pending : waiting.operations) Place(std::move(pending));
   for (Lookup& lookup : waiting.lookups) Add(std::move(lookup));
   Pump();
 }
@@ -320,7 +311,7 @@ void Router::EnableFailover(const std::vector<net::Endpoint>& nodes) {
     ask_again_ = view_is_stale_ = asking_;
     if (options_.route) Learn(view);
   };
-  failover_.emplace(platform_, nodes, options_, std::move(events));
+  failover_.emplace(platform_, writes_, nodes, options_, std::move(events));
 }
 
 void Router::RetryUnavailable(ConnectionEvents& events) {
@@ -346,11 +337,10 @@ void Router::OnUnavailable(Pending pending, NodeId node,
 }
 
 bool Router::Retry(Pending& pending) {
-  if (pending.order != nullptr && !pending.order->IsLatest()) return false;
+  if (!pending.ticket.MayRetry()) return false;
   Dispatcher& target = Target(pending);
   if (LeadsTo(target, *pending.failed_at)) return false;
   pending.options.timeout /= 2;
-  if (pending.order != nullptr) barrier_.Protect(pending);
   target.Add(std::move(pending));
   target.Pump();
   return true;
@@ -469,6 +459,9 @@ void Router::LearnNodes(const net::ClusterView& view) {
     }
   }
   for (auto& [id, node] : before) Retire(node);
+  if (!before.empty())
+    writes_.own.KeepCoordinators(
+        [this](NodeId id) { return nodes_.contains(id); });
 }
 
 void Router::LearnFallbacks(const net::ClusterView& view) {
@@ -500,7 +493,7 @@ void Router::Sweep() {
   std::vector<std::unique_ptr<Dispatcher>> busy;
   for (std::unique_ptr<Dispatcher>& connection : std::exchange(retired_, {})) {
     Waiting waiting = connection->TakeWaiting();
-    for (Pending& pending : waiting.operations) Add(std::move(pending));
+    for (Pending& pending : waiting.operations) Place(std::move(pending));
     for (Lookup& lookup : waiting.lookups) Add(std::move(lookup));
     if (connection->idle()) {
       connection->Shutdown();
@@ -521,7 +514,7 @@ void Router::OnTick() {
 void Router::Shutdown() {
   PlaceHeldReads();
   ask_again_ = false;
-  barrier_.Shutdown();
+  writes_.order.Shutdown();
   if (failover_) failover_->Shutdown();
   for (auto& [id, node] : nodes_) {
     if (node.connection != nullptr) node.connection->Shutdown();

@@ -30,9 +30,8 @@
 //    business: reads come back, mutations have failed.
 //  - What is unavailable at one node, without effect, is tried once more at
 //    another owner, or at home if that is or becomes another node (failover.h).
-//    Later requests for the keys of such a write wait (retry_barrier.h).
-//  - A write follows an earlier write to its key that waits for a retry after a
-//    delay, even if another owner has become the better choice.
+//  - What must follow a write that involved a fallback node goes to that
+//    write's coordinator (own_writes.h).
 //
 // A newer ring replaces the routes; connections to nodes that left end when
 // their last answer is there. Rings are ordered (cluster_config.h), so that a
@@ -59,10 +58,8 @@
 #include "src/client/client.h"
 #include "src/client/connection/socket_platform.h"
 #include "src/client/dispatch/dispatcher.h"
-#include "src/client/dispatch/write_order.h"
 #include "src/client/routing/failover.h"
 #include "src/client/routing/movable_reads.h"
-#include "src/client/routing/retry_barrier.h"
 #include "src/client/routing/routes.h"
 #include "src/client/routing/slow_nodes.h"
 
@@ -95,12 +92,11 @@ class Router {
     std::unique_ptr<Dispatcher> connection;  // null until it is asked for
   };
 
-  // Add(), for an operation that waits for no retry.
+  // Also for an operation that has been placed before.
   void Place(Pending pending);
   Dispatcher& Target(const Pending& pending);
-  // The connection on which `pending` must queue behind a delayed retry, among
-  // those that may serve it; null if there is none.
-  Dispatcher* Delaying(const Pending& pending);
+  // Null unless `pending` should go to a certain node, which is connected.
+  Dispatcher* Coordinator(const Pending& pending);
   bool MayMove(const Pending& pending) const;
   // Its target, or an equally near owner for which a call is gathering.
   Dispatcher& SharedTarget(const Pending& pending);
@@ -148,10 +144,9 @@ class Router {
   const ClientOptions options_;
   const std::string session_secret_;
   SocketPlatform platform_;
+  ClientWrites writes_;
   std::unique_ptr<Dispatcher> home_;
   std::optional<Failover> failover_;  // absent if there is nowhere to go
-  WriteOrder order_;
-  RetryBarrier barrier_;
   MovableReads movable_;
   std::vector<Pending> held_reads_;  // movable ones, until Pump()
 

@@ -167,7 +167,8 @@ const dovetail_result* dovetail_edge_unsubscribe(dovetail_edge* edge,
                                                  dovetail_bytes bucket,
                                                  dovetail_bytes prefix);
 
-// Several changes are one atomic batch.
+// Several changes are one atomic batch. It is on disk when the call returns,
+// whatever `fsync` says; the options of dovetail.h can ask for less.
 const dovetail_result* dovetail_edge_write(dovetail_edge* edge,
                                            const dovetail_change* changes,
                                            size_t count, bool fsync);

@@ -39,7 +39,8 @@ set(edge_core_client
   json_draft.cc changes/change_reader.cc changes/live_refresher.cc
   changes/watch_runner.cc connection/login.cc connection/session.cc
   dispatch/delayed_retries.cc dispatch/dispatcher.cc dispatch/in_flight.cc
-  dispatch/make_lookup.cc dispatch/packing.cc dispatch/write_order.cc
+  dispatch/make_lookup.cc dispatch/own_writes.cc dispatch/packing.cc
+  dispatch/write_order.cc
   operations/answers.cc operations/list_insert.cc operations/queries.cc
   operations/whole_read.cc sessions/saved_session.cc sessions/sealed_view.cc)
 

@@ -1,7 +1,9 @@
 // Runs one instance of the module in turns, until it is stopped or fails.
 //
 // No reply or network frame leaves before the commits of its turn, and of all
-// earlier ones, are stored. So a crash never takes back what anybody has seen.
+// earlier ones, are stored. So a crash never takes back a write that has resolved
+// or been uploaded. Only live results leave at once: a screen must not wait for
+// the disk, and they are sent again if the commit fails.
 import { errorOf, messageOf, NoEffect, ResourceExhausted } from "./errors.js";
 import type { Address, Host, LogStep, Socket, WriteId } from "./host.js";
 import type { Instance } from "./instance.js";
@@ -16,6 +18,7 @@ import {
 
 export interface DriverEvents {
   reply(id: number, bytes: Uint8Array): void;
+  isLive(id: number): boolean;
   token(): Promise<string>;
   /** Once. With a NoEffect, no unanswered request has stored anything. */
   failed(error: unknown): void;
@@ -36,6 +39,7 @@ export class Driver {
   #timer: ReturnType<typeof setTimeout> | undefined;
   #steps: LogStep[] = [];
   #effects: (() => void)[] = [];
+  #liveResults: (() => void)[] = [];
   #storing: Promise<void> | undefined;
   #hasTrapped = false;
   #isStopped = false;
@@ -91,6 +95,7 @@ export class Driver {
         this.#events.failed(new NoEffect(message, { cause }));
       });
     }
+    this.#release(this.#liveResults.splice(0));
     this.#storeAndRelease();
   }
 
@@ -131,7 +136,10 @@ export class Driver {
     } else if (event === Event.WakeIn) {
       this.#wakeIn(output.number());
     } else {
-      this.#effects.push(this.#effectOf(event, output.number(), output));
+      const id = output.number();
+      const isLive = event === Event.Reply && this.#events.isLive(id);
+      const queue = isLive ? this.#liveResults : this.#effects;
+      queue.push(this.#effectOf(event, id, output));
     }
   }
 

@@ -145,7 +145,7 @@ export class Edge<Status extends EdgeStatus = EdgeStatus> extends Database {
     checked(reply);
   }
 
-  /** Fsyncs local writes now instead of within a second. */
+  /** Fsyncs the local writes that asked for `wal`, now instead of within a second. */
   async flush(): Promise<void> {
     await this.call(request("flush"));
   }

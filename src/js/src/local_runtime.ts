@@ -273,6 +273,7 @@ export class LocalRuntime extends Runtime {
         tokens.onReply(reply);
         this.#onReply(id, reply);
       },
+      isLive: (id) => this.#streams.has(id),
       token: () => tokens.nextToken((message) => this.#ask(driver, message)),
       failed: (error) => {
         this.#onFailed(driver, error);

@@ -184,7 +184,7 @@ class _Edge(Database[M]):
 
     @operation
     def flush(self) -> None:
-        """Fsyncs local writes now instead of within a second."""
+        """Fsyncs the local writes that asked for `wal`, without delay."""
         return self._run(nothing, _native.flush)
 
     @operation

@@ -91,6 +91,7 @@ struct Config {
   static constexpr uint32_t kLocalQuorum = UINT32_MAX;
   uint32_t r = 0;  // a count, kLocalQuorum, or 0 for a majority
   uint32_t w = 0;
+  bool fsyncs_writes = true;  // the setting `durability`
   bool reads_compare_rows = false;
   // Check() replaces 0 in these six by what suits the machine (memory.h).
   uint32_t memtables_mb = 0;

@@ -66,6 +66,15 @@ absl::Status SetCompaction(bool& is_universal, const std::string& text) {
   return absl::OkStatus();
 }
 
+absl::Status SetDurability(bool& fsyncs, const std::string& text) {
+  if (text != "fsync" && text != "wal") {
+    return absl::InvalidArgumentError(
+        absl::StrCat("\"", text, "\" is neither fsync nor wal"));
+  }
+  fsyncs = text == "fsync";
+  return absl::OkStatus();
+}
+
 absl::Status SetLogLevel(std::string& out, const std::string& text) {
   for (const char* level : {"debug", "info", "warn", "error"}) {
     if (text == level) {
@@ -470,6 +479,13 @@ std::vector<Setting> RequestRows() {
                n.shard.local_writes = c.w == Config::kLocalQuorum;
                n.shard.write_default = n.shard.local_writes ? 0 : c.w;
              }),
+      Parsed("durability", &Config::fsyncs_writes, SetDurability, "fsync",
+             "durability of writes that set none: fsync, or wal",
+             [](const Config& c, Node& n) {
+               n.shard.durability_default = c.fsyncs_writes
+                                                ? replica::Durability::kFsync
+                                                : replica::Durability::kWal;
+             }),
       Parsed("reads_compare_rows", &Config::reads_compare_rows, SetFlag,
              "false",
              "quorum reads read the rows of every replica that they count,\n"
@@ -479,7 +495,7 @@ std::vector<Setting> RequestRows() {
              }),
       Number("fsync_period_ms", &Config::fsync_period, "1000", {1, 60'000},
              "interval between fsyncs: a power failure may lose this much\n"
-             "of the writes that did not request an fsync",
+             "of the writes with durability wal",
              [](const Config& c, Node& n) {
                n.shard.fsync_period = c.fsync_period;
              }),

@@ -72,6 +72,10 @@ std::string ProfileOfHunt(const std::string& mutant,
       absl::StartsWith(mutant, "restore: "))
     return "ttls";
   if (absl::StartsWith(mutant, "digest reads: ")) return "damage";
+  for (const char* part : {"overwrite: ", "removal: ", "quorum: ", "stop: ",
+                           "own writes: ", "durability: "}) {
+    if (absl::StartsWith(mutant, part)) return "promises";
+  }
   if (absl::StartsWith(mutant, "json: ")) return "documents";
   if (absl::StartsWith(mutant, "schema: ")) return "schemas";
   if (absl::StartsWith(mutant, "conditions: ")) return "conditions";

@@ -342,8 +342,9 @@ void DrawCore(Plan& plan) {
   const bool logs_are_short =
       plan.options.log_bytes_max < PlanOptions().log_bytes_max ||
       plan.options.log_age_max_us < PlanOptions().log_age_max_us ||
-      std::any_of(plan.events.begin(), plan.events.end(),
-                  [](const PlanEvent& event) { return LosesRows(event.kind); });
+      std::any_of(
+          plan.events.begin(), plan.events.end(),
+          [](const PlanEvent& event) { return LosesRows(event.kind); });
   if (plan.options.truncate_entries_per_turn > 0 && logs_are_short) return;
   if (std::any_of(plan.events.begin(), plan.events.end(),
                   [](const PlanEvent& event) {
@@ -381,6 +382,7 @@ void DrawCore(Plan& plan) {
 void DrawFeatures(uint64_t seed, PlanOptions& options) {
   options.redis = Stream(seed, "redis").OneIn(3) ? 1 : 0;
   options.founders = Stream(seed, "founders").OneIn(2) ? 1 : 0;
+  options.protocol5 = options.fsync_default = Stream(seed, "0.5").Below32(2);
   options.removals_read = Stream(seed, "removals").OneIn(2) ? 1 : 0;
 }
 
@@ -553,10 +555,10 @@ void AddFault(Plan& plan, EventKind kind, uint32_t node, uint32_t peer,
 
 const std::vector<std::string>& ProfileNames() {
   static const std::vector<std::string> names = {
-      "swarm",     "quiet",   "network",    "process",   "disk",
-      "clock",     "loss",    "damage",     "expiry",    "moving",
-      "crowds",    "corners", "fleet",      "autopilot", "leases",
-      "documents", "queries", "conditions", "ttls",      "schemas"};
+      "swarm", "quiet",     "network", "process",   "disk",    "clock",
+      "loss",  "damage",    "expiry",  "moving",    "crowds",  "corners",
+      "fleet", "autopilot", "leases",  "documents", "queries", "conditions",
+      "ttls",  "schemas",   "promises"};
   return names;
 }
 
@@ -571,6 +573,8 @@ absl::StatusOr<Plan> DrawPlan(uint64_t seed, const std::string& profile) {
   plan.seed = seed;
   if (profile == "conditions") {
     DrawConditions(plan);
+  } else if (profile == "promises") {
+    DrawPromises(plan);
   } else if (profile == "leases") {
     DrawLeases(plan);
   } else if (profile == "autopilot") {

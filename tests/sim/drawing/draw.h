@@ -35,6 +35,7 @@ inline constexpr int64_t kS = 1'000'000;
 // conditions  conditional batches, with the faults of `leases` and wrong clocks
 // ttls     TTLs are set, extended and removed, with the faults of `documents`
 // schemas  valid and forged edits under a schema, with the same faults
+// promises  default settings, and one ordinary fault at a time
 absl::StatusOr<Plan> DrawPlan(uint64_t seed, const std::string& profile);
 const std::vector<std::string>& ProfileNames();
 
@@ -73,6 +74,8 @@ void UseTtlWorkload(Plan& plan);
 void DrawLeases(Plan& plan);
 void DrawConditions(Plan& plan);
 void DrawWorkloads(Plan& plan);
+// draw_promises.cc
+void DrawPromises(Plan& plan);
 
 }  // namespace dovetail::sim
 

@@ -135,6 +135,8 @@ struct PlanOptions {
   int64_t redis = 0;
   // 1: nodes exchange hellos as founders, and are admitted to the cluster.
   int64_t founders = 0;
+  int64_t protocol5 = 0;      // 1: that feature is enabled, also without votes
+  int64_t fsync_default = 0;  // 0: nodes have `durability = "wal"`
   // 1: removals have the default R, and wait for other replicas. 0: R = 1.
   int64_t removals_read = 0;
   // 1: nodes have disk IDs and store their votes, and the cluster votes on
@@ -164,6 +166,7 @@ struct PlanOptions {
   int64_t queries = 0;    // likewise; needs `votes`
   int64_t schemas = 0;
   int64_t conditions = 0;
+  int64_t promises = 0;
   int64_t damaged_reads = 0;   // needs a fault of the kind `damage`
   int64_t ttls = 0;            // 1, or kTtlsWithoutFaults
   int64_t ttl_overwrites = 0;  // `ttls` also overwrites strings
@@ -214,7 +217,7 @@ inline int64_t CoreSettlesUs(const PlanOptions& options) {
 
 struct OptionField {
   const char* name;
-  int64_t PlanOptions::*member;
+  int64_t PlanOptions::* member;
 };
 // All fields, in the order above.
 const std::vector<OptionField>& OptionFields();
@@ -285,6 +288,8 @@ enum class EventKind {
   kStop,          // node: as kCrash, but it syncs its log and stops cleanly
 };
 inline constexpr int kEventKinds = 49;
+// The value of a kStop that first waits for its peers' requests, as a server.
+inline constexpr int64_t kStopAfterPeers = 1;
 inline constexpr int64_t kStageJoin = 1;
 inline constexpr int64_t kStageLeave = 2;
 inline constexpr int64_t kStageReplace = 3;  // by a node that is no member

@@ -26,7 +26,12 @@ void Checker::CheckReceipt(const Pending& pending,
   const bool strict = pending.strict && (!pending.spec || receipt.required > 1);
   const uint32_t counted =
       strict && sure ? owners : static_cast<uint32_t>(nodes.size());
-  if (sure && receipt.stand_ins.size() != nodes.size() - owners) {
+  // A write's receipt also names those of the read before it.
+  const auto stand_ins = static_cast<size_t>(
+      std::ranges::count_if(receipt.stand_ins, [&](NodeId node) {
+        return pending.spec || nodes.contains(SeatOf(node));
+      }));
+  if (sure && stand_ins != nodes.size() - owners) {
     OnViolation(absl::StrCat(Story(pending), ": its receipt names ",
                              receipt.stand_ins.size(), " stand-ins of ",
                              nodes.size() - owners));

@@ -46,7 +46,9 @@ void Checker::FillIn(uint32_t node, Pending& pending) {
   const Level& its = pending.spec ? bucket.read : bucket.write;
   pending.level = its == Level() ? Level::Quorum() : its;
   pending.fsync =
-      !pending.spec && bucket.durability == replica::Durability::kFsync;
+      !pending.spec && bucket.durability.value_or(
+                           cluster_->shard_options().durability_default) ==
+                           replica::Durability::kFsync;
 }
 
 std::vector<Checker::Demand> Checker::DemandsOf(const Level& level,

@@ -106,6 +106,18 @@ void Checker::RanOne(uint32_t node, uint32_t lane, const Ran& ran,
     }
     return;
   }
+  if (ran.rewrite) {
+    // The oracle knows only what a coordinator had applied. The workload
+    // `promises` judges such writes.
+    oracle::Oracle& oracle = OracleOf(ran.partition);
+    oracle.Skip(crdt::ActorBits(ran.minted.actor), ran.minted.first,
+                ran.minted.count);
+    if (its == pending_.end()) return unjudged_.insert_range(oracle.Objects());
+    for (const oracle::Mutation& one : its->second.batch)
+      unjudged_.insert(one.object);
+    its->second.minted = ran.minted;
+    return in_turn_.push_back({node, ran.partition, ran.minted, {}, {}});
+  }
   if (its == pending_.end()) {
     return OnViolation(
         absl::StrCat("node ", node, " runs a write of partition ",

@@ -10,6 +10,7 @@
 #include "tests/sim/workloads/devices.h"
 #include "tests/sim/workloads/documents.h"
 #include "tests/sim/workloads/offline_writes.h"
+#include "tests/sim/workloads/promises.h"
 #include "tests/sim/workloads/queries.h"
 #include "tests/sim/workloads/queues.h"
 #include "tests/sim/workloads/schemas.h"
@@ -61,6 +62,7 @@ Workloads::Workloads(Driver& world) : world_(world) {
   if (options.schemas != 0) Add(NewSchemaWorkload(world), kSchemas);
   if (options.queries != 0) Add(NewQueryWorkload(world), kQueries);
   if (options.conditions != 0) Add(NewConditionWorkload(world), kConditions);
+  if (options.promises != 0) Add(NewPromiseWorkload(world), kPromises);
   if (options.ttls != 0) Add(NewTtlWorkload(world), kTtls);
   if (options.short_writers != 0)
     Add(std::make_unique<Devices>(world), kAcknowledgedWrites);

@@ -76,6 +76,9 @@ struct Loses {
   bool operator()(const FoldMessage&) const {
     return DOVETAIL_BUGGIFY("link: a FoldMessage is lost");
   }
+  bool operator()(const StopNotice&) const {
+    return false;  // a stopping node relies on the order of its links
+  }
   bool operator()(const BaseUnknown&) const {
     return DOVETAIL_BUGGIFY("link: a BaseUnknown is lost");
   }

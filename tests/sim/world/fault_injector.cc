@@ -1,6 +1,7 @@
 #include "tests/sim/world/fault_injector.h"
 
 #include <algorithm>
+#include <memory>
 #include <optional>
 #include <string>
 #include <utility>
@@ -88,6 +89,7 @@ void FaultInjector::StrikeProcess(const PlanEvent& event) {
     case EventKind::kCrash:
       return cluster_.Crash(event.node, event.value, event.for_us);
     case EventKind::kStop:
+      if (event.value == kStopAfterPeers) return StopAfterPeers(event);
       return cluster_.Stop(event.node, event.for_us);
     case EventKind::kRestartAll:
       for (uint32_t id = 0; id < cluster_.size(); ++id) {
@@ -111,6 +113,22 @@ void FaultInjector::StrikeProcess(const PlanEvent& event) {
       node.clock.offset_ms += event.value;
       return;
   }
+}
+
+// As net/admin/leave_homes.h does.
+void FaultInjector::StopAfterPeers(const PlanEvent& event) {
+  Node& node = cluster_.node(event.node);
+  if (!node.running()) return;
+  node.is_stopping = true;
+  const auto is_quiet = std::make_shared<bool>(true);
+  cluster_.Control(event.node, [is_quiet](replica::Shard& shard) {
+    *is_quiet &= shard.LeaveHomes();
+  });
+  scheduler_.After(100'000, [this, event, is_quiet, &node] {
+    if (!*is_quiet && !stopped_) return StopAfterPeers(event);
+    if (!stopped_) cluster_.Stop(event.node, event.for_us);
+    scheduler_.After(event.for_us, [&node] { node.is_stopping = false; });
+  });
 }
 
 void FaultInjector::StrikeNetwork(const PlanEvent& event) {

@@ -29,6 +29,7 @@ class FaultInjector {
 
  private:
   void StrikeProcess(const PlanEvent& event);
+  void StopAfterPeers(const PlanEvent& event);
   void StrikeNetwork(const PlanEvent& event);
   void Split(uint64_t side, int64_t for_us);
   void CutOff(uint64_t place, const PlanEvent& event);

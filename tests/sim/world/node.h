@@ -164,6 +164,7 @@ struct Node {
   replica::SpaceUse admitted_while_short = replica::SpaceUse::kNewData;
   int64_t disk_slow_until_us = 0;
   int64_t disk_slow_us = 0;
+  bool is_stopping = false;     // takes no more calls; until the next start
   bool row_unreadable = false;  // until the next start
   bool needs_restart = false;   // its process trusts no write any more
   bool disk_failed_ever = false;

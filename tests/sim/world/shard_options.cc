@@ -52,6 +52,8 @@ replica::ShardOptions ToShardOptions(const PlanOptions& plan) {
   options.seal_intervals_min = static_cast<size_t>(plan.seal_intervals_min);
   options.fold_writers_min = static_cast<size_t>(plan.fold_writers_min);
   options.narrow_entries_max = static_cast<size_t>(plan.narrow_entries_max);
+  if (plan.fsync_default == 0)
+    options.durability_default = replica::Durability::kWal;
   options.commands = &redis::Commands();
   if (plan.home_back_after_us > 0)
     options.home_back_after = absl::Microseconds(plan.home_back_after_us);
@@ -67,6 +69,7 @@ replica::FeatureSet FeaturesAt(const PlanOptions& plan, uint32_t node,
   replica::FeatureSet features =
       plan.redis != 0 ? replica::kRedisFeatures : replica::FeatureSet();
   if (plan.conditions != 0) features.Add({replica::Feature::kConditions});
+  if (plan.protocol5 != 0) features.Add({replica::Feature::kProtocol5});
   if (plan.schemas != 0) features.Add({replica::Feature::kSchemas});
   if (now_us >= plan.upgrade_us * (node + 1))
     features.Add({replica::Feature::kFolds, replica::Feature::kWideCounters,

@@ -546,7 +546,8 @@ void SimCluster::PassOnTold(uint32_t id, Shard& shard) {
                         more,
                         more && !resumes,
                         false,
-                        (values[5] & 8) != 0});
+                        (values[5] & 8) != 0,
+                        (values[5] & 16) != 0});
     }
   }
   if (!writes.empty()) observer_.OnRan(id, shard, writes);

@@ -48,6 +48,7 @@ struct Ran {
   bool first_alone = false;  // this is what it found expired, and no more
   bool read = false;         // no write, but a read that has waited behind one
   bool confirmed = false;    // a majority was asked whether its object expired
+  bool rewrite = false;      // it runs again, over what replicas have named
 };
 
 // Called at the places where an invariant can be checked. `shard` is in the
@@ -266,7 +267,7 @@ class SimCluster {
     if (hooks_ != nullptr) hooks_->SetNode(id, nodes_[id].starts);
   }
   template <class Callback, class Event>
-  void TellListeners(Callback Listener::*callback, const Event& event) {
+  void TellListeners(Callback Listener::* callback, const Event& event) {
     for (const Listener& listener : listeners_) {
       if (listener.*callback) (listener.*callback)(event);
     }

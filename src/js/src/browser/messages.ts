@@ -4,7 +4,7 @@ import type { WriteId } from "../host.js";
 import type { OutboxEntry } from "./outbox.js";
 
 /** That of package.json. Tabs of two versions never serve each other. */
-export const VERSION = "0.4.0";
+export const VERSION = "0.5.0";
 
 export type RequestKind =
   "read" | "sync" | "write" | "stream" | "wipe" | "force";

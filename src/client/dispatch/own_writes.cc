@@ -1,0 +1,160 @@
+#include "src/client/dispatch/own_writes.h"
+
+#include <algorithm>
+#include <variant>
+
+#include "absl/strings/str_cat.h"
+#include "crdt/hooks.h"
+#include "replica/hash.h"
+
+namespace dovetail::internal {
+namespace {
+
+// An inspection asks what certain replicas hold.
+const replica::ReadRequest* OrdinaryRead(const Pending& pending) {
+  const auto* const read =
+      std::get_if<replica::ReadRequest>(&pending.operation);
+  return read != nullptr && read->only.empty() && !pending.options.here
+             ? read
+             : nullptr;
+}
+
+}  // namespace
+
+void OwnWrites::Merge(Run run, Runs& runs) {
+  const auto same = std::ranges::find_if(runs, [&](const Run& it) {
+    return it.events.actor == run.events.actor && it.is_sloppy == run.is_sloppy;
+  });
+  if (same != runs.end()) {
+    // A session leaves gaps in its events, which no replica ever fills.
+    if (crdt::KindOf(run.events.actor) == crdt::ActorKind::kNode) {
+      const uint64_t last = std::max(run.events.last(), same->events.last());
+      run.events.first = std::min(run.events.first, same->events.first);
+      run.events.count = last + 1 - run.events.first;
+    } else {
+      run.events = std::max(run.events, same->events);
+    }
+    runs.erase(same);
+  }
+  runs.push_back(run);
+}
+
+OwnWrites::Key OwnWrites::KeyOf(const crdt::ObjectId& object) const {
+  return {replica::PartitionOf(object.bucket, object.key, partitions_),
+          HashOfKey(object)};
+}
+
+OwnWrites::Runs OwnWrites::RunsOf(const Key& key) const {
+  Runs runs;
+  const auto add = [&runs](const auto& table, const auto& its_key) {
+    if (const auto found = table.find(its_key); found != table.end())
+      runs.insert(runs.end(), found->second.begin(), found->second.end());
+  };
+  add(oldest_, key.first);
+  add(older_, key);
+  add(recent_, key);
+  return runs;
+}
+
+void OwnWrites::Record(const replica::WriteRequest& write,
+                       const replica::WriteReply& reply) {
+  const replica::Receipt& receipt = reply.receipt;
+  if (receipt.required < 2 || reply.events.count == 0 || receipt.nodes.empty())
+    return;
+  const Run run{reply.events, receipt.nodes.front(),
+                !receipt.stand_ins.empty()};
+  has_sloppy_writes_ |= run.is_sloppy;
+  if (recent_.size() >= kRecentKeys) {
+    // any order: it decides only which coordinator is tried first
+    for (const auto& [key, runs] : older_) {
+      for (const Run& old : runs) Merge(old, oldest_[key.first]);
+    }
+    older_ = std::exchange(recent_, {});
+    recent_.reserve(kRecentKeys);
+  }
+  for (const crdt::Operation& one : write.operations)
+    Merge(run, recent_[KeyOf(one.object)]);
+}
+
+bool OwnWrites::Require(Pending& pending, OwnWritesToken which) const {
+  auto& read = std::get<replica::ReadRequest>(pending.operation);
+  const Key key = KeyOf(read.spec.object);
+  replica::SessionToken token{partitions_, key.first, {}, {}};
+  for (const Run& run : RunsOf(key)) {
+    // Any earlier token already lists the sloppy ones.
+    if (run.is_sloppy != (which == OwnWritesToken::kSloppy)) continue;
+    token.events.InsertRun(run.events);
+    pending.coordinator = run.coordinator;
+  }
+  if (token.events.empty() || DOVETAIL_MUTANT("own writes: are forgotten") ||
+      (read.session && !read.session->CheckFits(key.first, partitions_).ok()))
+    return false;
+  if (pending.own_writes == OwnWritesToken::kNone)
+    pending.had_session = read.session.has_value();
+  if (read.session) token.MergeFrom(*read.session);
+  read.session = std::move(token);
+  pending.own_writes = which;
+  pending.weight = Weigh(pending.operation);
+  return true;
+}
+
+void OwnWrites::Prepare(Pending& pending) const {
+  if (!has_sloppy_writes_) return;
+  if (OrdinaryRead(pending) != nullptr) {
+    Require(pending, OwnWritesToken::kSloppy);
+    return;
+  }
+  // On the other side of a network partition, it would miss the earlier write.
+  const auto* const write =
+      std::get_if<replica::WriteRequest>(&pending.operation);
+  if (write == nullptr || write->operations.empty()) return;
+  const Runs runs = RunsOf(KeyOf(write->operations.front().object));
+  if (!runs.empty() && runs.back().is_sloppy)
+    pending.coordinator = runs.back().coordinator;
+}
+
+bool OwnWrites::OnResult(Pending& pending, Result& result,
+                         uint32_t partitions) {
+  if (partitions_ == 0) partitions_ = partitions;
+  if (partitions_ == 0) return false;
+  const bool has_token = pending.own_writes != OwnWritesToken::kNone;
+  if (has_token && absl::IsDeadlineExceeded(result.status())) {
+    result = absl::UnavailableError(
+        absl::StrCat("the read could not be shown to include this client's own "
+                     "writes: ",
+                     result.status().message()));
+  }
+  if (!result.ok()) return false;
+  const auto* const write =
+      std::get_if<replica::WriteRequest>(&pending.operation);
+  if (const auto* written = std::get_if<replica::WriteReply>(&*result)) {
+    if (write != nullptr) Record(*write, *written);
+    return false;
+  }
+  auto& reply = std::get<replica::ReadReply>(*result);
+  if (!reply.receipt.stand_ins.empty() && OrdinaryRead(pending) != nullptr &&
+      pending.own_writes != OwnWritesToken::kAll &&
+      Require(pending, OwnWritesToken::kAll))
+    return true;
+  if (has_token && !pending.had_session) reply.session.reset();
+  return false;
+}
+
+void OwnWrites::KeepCoordinators(
+    absl::FunctionRef<bool(replica::NodeId)> is_member) {
+  const auto prune = [is_member](auto& table) {
+    for (auto& [key, runs] : table) {  // any order
+      runs.erase(std::ranges::remove_if(runs,
+                                        [is_member](const Run& it) {
+                                          return !is_member(it.coordinator);
+                                        })
+                     .begin(),
+                 runs.end());
+    }
+  };
+  prune(recent_);
+  prune(older_);
+  prune(oldest_);
+}
+
+}  // namespace dovetail::internal

@@ -1,0 +1,71 @@
+// Three owners and a fallback node, asked with the default levels.
+#ifndef DOVETAIL_TESTS_REPLICA_DEFAULT_LEVELS_H_
+#define DOVETAIL_TESTS_REPLICA_DEFAULT_LEVELS_H_
+
+#include <doctest/doctest.h>
+
+#include <algorithm>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <utility>
+#include <variant>
+#include <vector>
+
+#include "replica/features.h"
+#include "tests/replica/cluster.h"
+
+namespace dovetail::replica {
+
+struct DefaultLevels {
+  using Operations = std::vector<crdt::Operation>;
+
+  explicit DefaultLevels(bool has_protocol_5 = true) {
+    FeatureSet features = kDefaultFeatures;
+    features.Add(kRedisFeatures);
+    if (has_protocol_5) features.Add(kAutomaticFeatures);
+    cluster.Enable(features);
+    REQUIRE(cluster.Settle());
+    cluster.Advance(absl::Seconds(1));
+    cluster.DeliverAll();
+  }
+
+  RequestId Begin(uint32_t node, Operations operations) {
+    return cluster.Begin(node, std::move(operations), {});
+  }
+
+  // Meanwhile, all messages to and from the `silent` nodes are lost.
+  absl::StatusOr<WriteReply> Await(RequestId id,
+                                   const std::vector<uint64_t>& silent = {}) {
+    while (true) {
+      cluster.DeliverAll([&](const Cluster::InFlight& it) {
+        return std::ranges::contains(silent, Index(it.to)) ||
+               std::ranges::contains(silent, Index(it.from));
+      });
+      cluster.network().clear();
+      if (std::optional<ClientReply> reply = cluster.Take(id)) {
+        if (!reply->body.ok()) return reply->body.status();
+        return std::get<WriteReply>(*reply->body);
+      }
+      cluster.Advance(absl::Milliseconds(10));
+    }
+  }
+  absl::StatusOr<WriteReply> Write(uint32_t node, Operations operations,
+                                   const std::vector<uint64_t>& silent = {}) {
+    return Await(Begin(node, std::move(operations)), silent);
+  }
+
+  // Once all replicas agree.
+  crdt::ReadResult Settled(const crdt::ObjectId& object) {
+    REQUIRE(cluster.Settle());
+    crdt::ReadSpec spec;
+    spec.object = object;
+    return cluster.Read(2, spec).value();
+  }
+
+  Cluster cluster{OwnedByThree(), {}};
+};
+
+}  // namespace dovetail::replica
+
+#endif  // DOVETAIL_TESTS_REPLICA_DEFAULT_LEVELS_H_
