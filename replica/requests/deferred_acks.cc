@@ -9,8 +9,7 @@ bool DeferredAcks::Defer(NodeId to, PartitionId partition,
                          const std::vector<crdt::ObservedToken>& conflicts) {
   // Fsyncs for resent deltas would keep a slow replica from catching up.
   if (core_.Get(partition).log().durable().Covers(events)) return false;
-  if (!core_.options.deferred_acks ||
-      waiting_.size() >= core_.options.requests_in_flight_max) {
+  if (!HasRoom()) {
     core_.turn_synced = true;
     return false;
   }

@@ -21,6 +21,11 @@ class DeferredAcks final : public ShardPart {
   // False: the caller acknowledges; the turn is fsynced if that is needed.
   bool Defer(NodeId to, PartitionId partition, const crdt::DotRun& events,
              const std::vector<crdt::ObservedToken>& conflicts = {});
+  // Whether Defer would leave this turn without an fsync.
+  bool HasRoom() const {
+    return core_.options.deferred_acks &&
+           waiting_.size() < core_.options.requests_in_flight_max;
+  }
   void OnFsynced() { due_ = !waiting_.empty(); }
   bool WaitsForFsync() const { return !waiting_.empty() && !due_; }
   void SendDurable();

@@ -36,7 +36,7 @@ bool Shard::IsQuick(const Message& message) const {
   // The last one of a synced write may have this node fsync, and conflicts make
   // it write again.
   if (const auto* ack = std::get_if<Ack>(&body)) {
-    return !ack->synced && ack->conflicts.empty() &&
+    return (!ack->synced || state_->acks.HasRoom()) && ack->conflicts.empty() &&
            !state_->writes.has_conflicts();
   }
   if (const auto* query = std::get_if<ReadQuery>(&body)) {

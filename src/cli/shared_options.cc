@@ -30,10 +30,11 @@ void SharedOptions::AddTo(CLI::App& app) {
                "accept the connected node's local copy, even if the node does\n"
                "not own the key; writes from authenticated clients are still\n"
                "forwarded to an owner");
-  app.add_option("--durability", durability,
-                 "when to acknowledge a write: fsync (on disk), wal (in the\n"
-                 "write-ahead log, fsynced within a second), or default (fsync,\n"
-                 "unless the bucket or the node is set otherwise)")
+  app.add_option(
+         "--durability", durability,
+         "when to acknowledge a write: fsync (on disk), wal (in the\n"
+         "write-ahead log, fsynced within a second), or default (fsync,\n"
+         "unless the bucket or the node is set otherwise)")
       ->capture_default_str();
   app.add_option("--timeout", timeout,
                  "timeout per operation, e.g. 500ms or 2s");

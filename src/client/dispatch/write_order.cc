@@ -51,7 +51,7 @@ bool WriteOrder::Ticket::MayJoin(uint64_t call, bool orders_writes) const {
     const bool conflicts =
         (kind_ == Kind::kExclusive ? key.sent : key.exclusive) > 0;
     return is_next && (!conflicts || (key.call == call && orders_writes &&
- key.are_conditional == is_conditional_));
+                                      key.are_conditional == is_conditional_));
   });
 }
 

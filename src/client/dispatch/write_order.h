@@ -41,10 +41,10 @@ class WriteOrder {
   struct Key {
     std::set<uint64_t> unsent;  // ticket numbers
     uint32_t tickets = 0;
-    uint32_t refused = 0;    // of `unsent`
-    uint32_t sent = 0;       // unanswered writes
-    uint32_t exclusive = 0;  // those of them that do not commute
-    uint64_t call = 0;       // that has them all; 0 if several do
+    uint32_t refused = 0;          // of `unsent`
+    uint32_t sent = 0;             // unanswered writes
+    uint32_t exclusive = 0;        // those of them that do not commute
+    uint64_t call = 0;             // that has them all; 0 if several do
     bool are_conditional = false;  // those of `call`
     // The latest tickets whose writes may have taken effect.
     uint64_t last_effect = 0;

@@ -27,6 +27,7 @@
 #include "tests/sim/workloads/offline_writes.h"
 #include "tests/sim/workloads/queries.h"
 #include "tests/sim/workloads/schemas.h"
+#include "tests/sim/workloads/store_calls.h"
 #include "tests/sim/workloads/ttls.h"
 
 namespace dovetail::sim {
@@ -360,6 +361,7 @@ bool Checker::Attribute(const Reaped& reaped, bool in_time) {
   if (replica::IsRedisBucket(object.bucket) ||
       object.bucket == kOfflineBucket || object.bucket == kDocumentsBucket ||
       object.bucket == kQueriesBucket || object.bucket == kSchemasBucket ||
+      object.bucket == kPromisesBucket ||
       object.bucket.starts_with(kTtlBucket)) {
     OracleOf(reaped.partition)
         .Skip(crdt::ActorBits(reaped.minted.actor), reaped.minted.first,

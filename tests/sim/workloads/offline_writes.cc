@@ -1,5 +1,6 @@
 #include "tests/sim/workloads/offline_writes.h"
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <map>
@@ -14,6 +15,7 @@
 #include "crdt/check.h"
 #include "crdt/expiry.h"
 #include "crdt/hooks.h"
+#include "replica/store/removals.h"
 #include "tests/edge/offline_batch.h"
 #include "tests/sim/workloads/linked_edge.h"
 
@@ -99,7 +101,11 @@ class OfflineWorkload final : public Workload {
     }
     if (crdt::HasExpired(expires_ms_, now_ms))
       after_expiry_.emplace(object_, now_ms);
-    DOVETAIL_CHECK(link_.Write(std::move(batch)).ok());
+    const bool removes = std::ranges::any_of(batch, replica::IsRemoval);
+    const absl::Status written = link_.Write(std::move(batch));
+    // It has no subscription, so it can remove only what it has written.
+    if (removes && absl::IsFailedPrecondition(written)) return;
+    DOVETAIL_CHECK(written.ok());
     crdt::ReadSpec spec;
     spec.object = object_;
     const uint64_t later_ms = now_ms + absl::ToInt64Milliseconds(kAllExpired);

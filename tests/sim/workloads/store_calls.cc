@@ -49,7 +49,7 @@ crdt::ReadSpec DrawPlace(replica::SplitMix& random, std::string key) {
                              kEnableFlag, kDisableFlag, kGrowSet};
   const Type type = kTypes[random.Below(std::size(kTypes))];
   crdt::ReadSpec place;
-  place.object = {"promises", std::move(key), type};
+  place.object = {kPromisesBucket, std::move(key), type};
   if (type == kScore ||
       (type != kJson && type != kHll && random.Below(4) == 0)) {
     place.object.type = type == kScore ? kSortedSet : kMap;

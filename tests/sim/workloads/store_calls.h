@@ -13,6 +13,8 @@
 
 namespace dovetail::sim {
 
+inline constexpr char kPromisesBucket[] = "promises";
+
 // An object of a random type, or a field of one.
 crdt::ReadSpec DrawPlace(replica::SplitMix& random, std::string key);
 crdt::Type TypeAt(const crdt::ReadSpec& place);

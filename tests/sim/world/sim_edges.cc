@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "replica/store/removals.h"
 
 namespace dovetail::sim {
 
@@ -108,7 +109,10 @@ void SimEdges::Write(Seat& seat, const std::optional<crdt::Operation>& edit) {
   CallOptions call;
   call.durability = fsync ? Durability::kFsync : Durability::kWal;
   const absl::Status written = seat.edge->Write({*edit}, call);
-  Expect(written);
+  const bool cannot_look =
+      replica::IsRemoval(*edit) && seat.edge->mirror().subscriptions().HeldOf(
+                                       edit->object) != replica::Held::kWhole;
+  if (!cannot_look || !absl::IsFailedPrecondition(written)) Expect(written);
   if (written.ok()) watch_.OnEdited(*edit, fsync, seat.memory);
 }
 
