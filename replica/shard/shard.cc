@@ -556,7 +556,8 @@ void Shard::HandleReadDone(const ReadCompletion& completion, Now now) {
 bool Shard::LeaveHomes() {
   const bool is_quiet = state_->conditions.IsQuiet();
   const bool peers_are_done =
-      state_->stop_notices.Announce() && !state_->forwards.serves_peers();
+      DOVETAIL_MUTANT("stop: forwarded writes are left in doubt") ||
+      (state_->stop_notices.Announce() && !state_->forwards.serves_peers());
   return state_->commands.Leave() && is_quiet && peers_are_done;
 }
 

@@ -93,20 +93,6 @@ TEST_CASE("Edge: writes in flight keep their order, and end on disk") {
   CHECK(on_disk == kWrites);
 }
 
-TEST_CASE("Edge: a removal of what it has not downloaded is refused") {
-  const ScratchFolder folder;
-  auto edge = MustOpen(folder);
-  const auto bucket = edge->bucket("b");
-  for (const bool is_subscribed : {false, true}) {
-    if (is_subscribed) REQUIRE(edge->Subscribe("b", "").ok());
-    CHECK(absl::IsFailedPrecondition(bucket.reg("k").Delete().status()));
-    CHECK(absl::IsFailedPrecondition(bucket.set("k").Remove("a").status()));
-    CHECK(absl::IsFailedPrecondition(bucket.counter("k").Reset().status()));
-  }
-  REQUIRE(bucket.set("k").Add("a").ok());
-  CHECK(bucket.set("k").Remove("a").ok());
-}
-
 TEST_CASE("Edge: what cannot be opened says why, and nothing is made") {
   const ScratchFolder folder;
   const auto fails = [&](const std::string& path, const EdgeOptions& options,

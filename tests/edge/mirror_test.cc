@@ -99,8 +99,10 @@ TEST_CASE("Mirror: a write does what it does at a node, here and when sent") {
       INFO("step ", step, ": ", crdt::ToString(batch[0].object), verbs);
       const auto here = till.Write(batch, kNowMs);
       const auto there = direct.Take(direct.Begin(0, batch)).value().body;
-      REQUIRE((here.ok() && there.ok()));
-      REQUIRE(here->not_observed == std::get<WriteReply>(*there).not_observed);
+      const WriteReply& expected = std::get<WriteReply>(there.value());
+      // Without a subscription, it cannot tell that there is nothing to remove.
+      REQUIRE(here.ok() == (expected.deltas > 0));
+      if (here.ok()) REQUIRE(here->not_observed == expected.not_observed);
       CheckShows(direct, type, till.Read(type, "k"));
     }
     // In any order, and some twice.
@@ -116,6 +118,23 @@ TEST_CASE("Mirror: a write does what it does at a node, here and when sent") {
       CheckShows(later, type, till.Read(type, "k"));
     }
   });
+}
+
+TEST_CASE("Mirror: a removal of what it has not downloaded is refused") {
+  uint64_t actors = 0;
+  Till till(actors);
+  for (const bool is_subscribed : {false, true}) {
+    if (is_subscribed) REQUIRE(till.mirror->Subscribe({"b", ""}).ok());
+    for (const Operation& removal :
+         {Op(Type::kRegister, Verb::kDelete, "k"), RemoveFrom("k", {"a"}),
+          Op(Type::kCounter, Verb::kReset, "k"),
+          Op(Type::kEnableFlag, Verb::kDisable, "k")})
+      CHECK(absl::IsFailedPrecondition(till.Write({removal}, kNowMs).status()));
+  }
+  CHECK(till.Pending().empty());
+  till.Do(AddTo("k", {"a"}));
+  till.Do(RemoveFrom("k", {"a"}));
+  CHECK(till.Show(Type::kSet, "k") == "{}");
 }
 
 void Fill(Till& till, int elements, size_t bytes = 0) {

@@ -142,7 +142,8 @@ TEST_CASE("Forward: two shards of one sender are not taken for one") {
   sim::SimDisk disk;
   sim::SimStorage storage(disk);
   ShardCore owner(options, ring, {NodeId{0}, actor(1), 0, 1}, storage);
-  Forwarder receiver(owner, nullptr);
+  const StopNotices stops(owner);
+  Forwarder receiver(owner, stops, nullptr);
   int taken = 0;
   for (const uint32_t shard : {0u, 1u}) {
     sim::SimDisk its_disk;
@@ -150,7 +151,7 @@ TEST_CASE("Forward: two shards of one sender are not taken for one") {
     ShardCore core(options, ring, {NodeId{1}, actor(2), shard, 2}, its_storage);
     core.peers_up[NodeId{0}] = actor(1);
     core.said_it_knows[NodeId{0}] = FeatureSet::All();
-    Forwarder sender(core, nullptr);
+    Forwarder sender(core, stops, nullptr);
     ClientRequest request;
     request.id = RequestId{1};
     request.options.timeout = absl::Seconds(1);
