@@ -384,7 +384,9 @@ absl::Status Mirror::CheckNothingToRemove(
     const std::vector<crdt::Operation>& operations) const {
   for (const crdt::Operation& one : operations) {
     const Held held = subscriptions_.HeldOf(one.object);
-    if (one.observed || !IsRemoval(one) || held == Held::kWhole ||
+    // A patch has found its document, or it would have failed.
+    if (one.observed || !IsRemoval(one) || crdt::IsPatchOrEdit(one.verb) ||
+        held == Held::kWhole ||
         DOVETAIL_MUTANT("edge: removes nothing of what it has not downloaded"))
       continue;
     return absl::FailedPreconditionError(absl::StrCat(

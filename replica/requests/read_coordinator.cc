@@ -186,9 +186,9 @@ void ReadCoordinator::Start(Asker asker, const RequestOptions& options,
 }
 
 void ReadCoordinator::Launch(Job&& job) {
-  if (absl::Status taken = TakeLocalPage(job); !taken.ok()) {
-    return Tell(job.asker, std::move(taken));
-  }
+  absl::Status taken = TakeLocalPage(job);
+  if (FallBackToEvents(job, taken)) taken = TakeLocalPage(job);
+  if (!taken.ok()) return Tell(job.asker, std::move(taken));
   job.rows_digest = NeedsRows(job) ? std::nullopt
                                    : DigestToOffer(core_, job.partition,
                                                    job.spec.object, job.page);
@@ -499,6 +499,10 @@ void ReadCoordinator::Finish(Jobs::iterator it) {
 }
 
 void ReadCoordinator::Fail(Jobs::iterator it, absl::Status why) {
+  if (FallBackToEvents(it->second, why)) {
+    alarms_.Clear(it->first, it->second.patience);
+    return Launch(std::move(jobs_.extract(it).mapped()));
+  }
   Tell(it->second.asker, std::move(why));
   EraseJob(it, it->second.patience);
 }

@@ -258,6 +258,9 @@ class ReadCoordinator final : public ShardPart {
   // Whether `answer` does not count, by ForRemoval::required. Then its sender
   // is told to sync, and another owner is asked.
   bool SkipIfLagging(Jobs::iterator job, NodeId from, const ReadAnswer& answer);
+  // If `why` says that the target of a write is too large to read, changes
+  // `job` to compare the replicas' events instead, and returns true.
+  static bool FallBackToEvents(Job& job, const absl::Status& why);
   // Whether every replica that it counts has to read its rows.
   bool NeedsRows(const Job& job) const;
   // Whether equal pages are no proof that replicas agree on what it asks.

@@ -14,6 +14,20 @@ bool ReadCoordinator::IsInconclusive(const Job& job) {
   return removal != nullptr && (!removal->covered || job.page.truncated);
 }
 
+bool ReadCoordinator::FallBackToEvents(Job& job, const absl::Status& why) {
+  // Any object of the partition will do, and a flag is never large.
+  constexpr crdt::Type kSmall = crdt::Type::kEnableFlag;
+  auto* const removal = std::get_if<ForRemoval>(&job.asker);
+  if (removal == nullptr || !absl::IsResourceExhausted(why) ||
+      job.spec.object.type == kSmall)
+    return false;
+  removal->covered = false;
+  crdt::ReadSpec spec;
+  spec.object = {job.spec.object.bucket, job.spec.object.key, kSmall};
+  job.spec = std::move(spec);
+  return true;
+}
+
 bool ReadCoordinator::SkipIfLagging(Jobs::iterator it, NodeId from,
                                     const ReadAnswer& answer) {
   Job& job = it->second;

@@ -36,6 +36,9 @@ def on_each_database(test):
                 for db in (parent, causal, once):
                     with self.subTest(parent=parent, db=db):
                         self.name = unique()
+                        if parent is not self.db:
+                            parent.subscribe(self.name)
+                            parent.sync()
                         test(self, db, db.bucket(self.name, w="all"))
     return run
 

@@ -22,18 +22,6 @@ namespace {
 
 constexpr absl::Duration kShortDelay = absl::Milliseconds(100);
 
-Operation ChangeCounter(const std::string& key, crdt::Verb verb) {
-  Operation operation = AddOne(key);
-  Mutation& mutation = std::get<replica::WriteRequest>(operation).operations[0];
-  mutation.verb = verb;
-  if (verb != crdt::Verb::kAdd) mutation.amount = 0;
-  return operation;
-}
-
-Operation ResetCounter(const std::string& key) {
-  return ChangeCounter(key, crdt::Verb::kReset);
-}
-
 struct RefusingNode {
   explicit RefusingNode(ClientOptions options = {}) {
     options.timeout = absl::Minutes(1);

@@ -6,6 +6,7 @@
 #include <future>
 #include <string>
 #include <utility>
+#include <variant>
 
 #include "src/client/client.h"
 
@@ -17,6 +18,18 @@ inline Operation AddOne(const std::string& key) {
   mutation.verb = crdt::Verb::kAdd;
   mutation.amount = 1;
   return replica::WriteRequest{{mutation}};
+}
+
+inline Operation ChangeCounter(const std::string& key, crdt::Verb verb) {
+  Operation operation = AddOne(key);
+  Mutation& mutation = std::get<replica::WriteRequest>(operation).operations[0];
+  mutation.verb = verb;
+  if (verb != crdt::Verb::kAdd) mutation.amount = 0;
+  return operation;
+}
+
+inline Operation ResetCounter(const std::string& key) {
+  return ChangeCounter(key, crdt::Verb::kReset);
 }
 
 inline Operation ReadCounter(const std::string& key) {

@@ -220,7 +220,7 @@ TEST_CASE("Edge: a watcher hears of its changes, and may use the edge") {
     if (heard.size() == 2) edge->Unwatch(id);
   });
   CHECK(bucket.set("cart/1").Add("a").ok());
-  CHECK(bucket.set("cart/1").Remove("absent")->not_observed);
+  CHECK_FALSE(bucket.set("cart/1").Remove("absent").ok());
   CHECK(bucket.set("other").Add("b").ok());
   CHECK(edge->bucket("c").set("cart/1").Add("c").ok());
   CHECK(bucket.set("cart/2").Add("d").ok());

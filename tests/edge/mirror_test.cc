@@ -101,7 +101,8 @@ TEST_CASE("Mirror: a write does what it does at a node, here and when sent") {
       const auto there = direct.Take(direct.Begin(0, batch)).value().body;
       const WriteReply& expected = std::get<WriteReply>(there.value());
       // Without a subscription, it cannot tell that there is nothing to remove.
-      REQUIRE(here.ok() == (expected.deltas > 0));
+      REQUIRE((here.ok() || (absl::IsFailedPrecondition(here.status()) &&
+                             expected.deltas == 0)));
       if (here.ok()) REQUIRE(here->not_observed == expected.not_observed);
       CheckShows(direct, type, till.Read(type, "k"));
     }

@@ -521,7 +521,8 @@ TEST_CASE("Offline: a session's write of any type gets the default TTL") {
   for (const Type type : crdt::kAllTypes) {
     Offline it(5'000);
     SplitMix random(1);
-    for (int i = 0; i < 20; ++i) it.Do(DrawValueChange(type, random));
+    for (int i = 0; i < 20; ++i)
+      it.till.Try(DrawValueChange(type, random), it.now_ms());
     for (const WriteRequest& write :
          it.till.Pending()) {  // without OfflineInfo
       const RequestId id = it.cluster.Submit(0, write, Cluster::W(1));

@@ -80,8 +80,8 @@ class Schedule {
 
   void Write(Seat& seat) {
     if (additions_ == kAdditionsMax || rng_.OneIn(3)) {
-      seat.till.Do(RandomOperation(rng_),
-                   cluster_.now().wall_ms + rng_.Below(20'000) - 10'000);
+      seat.till.Try(RandomOperation(rng_),
+                    cluster_.now().wall_ms + rng_.Below(20'000) - 10'000);
       return;
     }
     const size_t number = additions_++;

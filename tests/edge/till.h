@@ -8,6 +8,7 @@
 #include <string>
 #include <utility>
 
+#include "replica/store/removals.h"
 #include "tests/edge/device.h"
 #include "tests/replica/cluster.h"
 
@@ -30,6 +31,14 @@ struct Till : sim::Device {
     const auto reply = Write({std::move(operation)}, wall_ms);
     REQUIRE_MESSAGE(reply.ok(), reply.status().ToString());
     return *reply;
+  }
+  // For a random operation: a removal may find nothing to remove.
+  void Try(crdt::Operation operation, uint64_t wall_ms) {
+    const bool removes = IsRemoval(operation);
+    const absl::Status status = Write({std::move(operation)}, wall_ms).status();
+    REQUIRE_MESSAGE(
+        (status.ok() || (removes && absl::IsFailedPrecondition(status))),
+        status.ToString());
   }
   crdt::ReadResult Read(crdt::Type type, std::string key,
                         uint64_t wall_ms = kNowMs) {

@@ -91,7 +91,7 @@ class TwoWay {
       dropped_.insert(object);
     }
     const uint64_t end = seat.till.mirror->pending().end();
-    seat.till.Do(operation, wall_ms);
+    seat.till.Try(operation, wall_ms);
     const auto learn = [&](LoggedWrite&& logged) {
       twin_.Learn(DeltaOf(logged.write).value());
       return true;

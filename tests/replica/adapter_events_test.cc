@@ -186,6 +186,7 @@ class Pair {
     }
     RequestOptions options;
     options.write = Level::Count(1);
+    options.durability = Durability::kWal;
     at.shard->HandleRequest({RequestId{next_request_++}, options,
                              WriteRequest{std::move(operations)}},
                             kNow);

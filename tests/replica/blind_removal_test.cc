@@ -3,7 +3,10 @@
 
 #include <cstdint>
 #include <string>
+#include <vector>
 
+#include "absl/strings/str_cat.h"
+#include "crdt/limits.h"
 #include "replica/maybe.h"
 #include "tests/replica/default_levels.h"
 #include "tests/sim/world/seat.h"
@@ -50,6 +53,23 @@ TEST_CASE("Blind removals: a retry succeeds only once a majority has it") {
   for (const NodeId node : retried.receipt.nodes)
     CHECK(world.cluster.Show(sim::SeatOf(node), Type::kRegister, "k") ==
           "absent");
+}
+
+TEST_CASE("Blind removals: what is too large to read can still be removed") {
+  crdt::Operation part = Op(Type::kMap, Verb::kWrite, "k");
+  part.value = std::string(crdt::kValueBytesMax, 'x');
+  for (const bool has_missed_it : {false, true}) {
+    CAPTURE(has_missed_it);
+    DefaultLevels world;
+    std::vector<uint64_t> silent;
+    if (has_missed_it) silent = {0};
+    for (size_t i = 0; i <= crdt::kReplyBytesMax / part.value.size(); ++i) {
+      part.fields = {{"large", Type::kMap}, {absl::StrCat(i), Type::kRegister}};
+      REQUIRE(world.Write(1, {part}, silent).ok());
+    }
+    CHECK(world.Write(0, {Op(Type::kMap, Verb::kDelete, "k")}).ok());
+    CHECK_FALSE(world.Settled(part.object).view.present);
+  }
 }
 
 }  // namespace

@@ -25,9 +25,14 @@ struct DefaultLevels {
     features.Add(kRedisFeatures);
     if (has_protocol_5) features.Add(kAutomaticFeatures);
     cluster.Enable(features);
-    REQUIRE(cluster.Settle());
-    cluster.Advance(absl::Seconds(1));
-    cluster.DeliverAll();
+    Pass(2);
+  }
+
+  void Pass(int seconds) {
+    for (; seconds > 0; --seconds) {
+      cluster.Advance(absl::Seconds(1));
+      cluster.DeliverAll();
+    }
   }
 
   RequestId Begin(uint32_t node, Operations operations) {
@@ -57,7 +62,11 @@ struct DefaultLevels {
 
   // Once all replicas agree.
   crdt::ReadResult Settled(const crdt::ObjectId& object) {
-    REQUIRE(cluster.Settle());
+    Pass(20);
+    for (const uint32_t owner : {0, 1}) {
+      REQUIRE(*cluster.at(owner).DumpRows(PartitionId{0}) ==
+              *cluster.at(2).DumpRows(PartitionId{0}));
+    }
     crdt::ReadSpec spec;
     spec.object = object;
     return cluster.Read(2, spec).value();

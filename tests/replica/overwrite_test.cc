@@ -97,14 +97,14 @@ TEST_CASE("Overwrites: a register takes one round trip in a healthy cluster") {
 
 TEST_CASE("Overwrites: concurrent ones leave one of their values") {
   DefaultLevels world;
-  const crdt::Operation first = With(Type::kJson, Verb::kWrite, "1");
+  const crdt::Operation first = With(Type::kJson, Verb::kWrite, R"({"a":1})");
   const RequestId one = world.Begin(0, {first});
   const RequestId other =
-      world.Begin(1, {With(Type::kJson, Verb::kWrite, "2")});
+      world.Begin(1, {With(Type::kJson, Verb::kWrite, R"({"b":2})")});
   REQUIRE(world.Await(one).ok());
   REQUIRE(world.Await(other).ok());
   const std::string value = ToString(world.Settled(first.object).view);
-  CHECK((value == "1" || value == "2"));
+  CHECK((value == R"({"a":1})" || value == R"({"b":2})"));
 }
 
 TEST_CASE("Overwrites: the last of a pipeline stays, also after conflicts") {
@@ -132,13 +132,13 @@ TEST_CASE("Overwrites: one whose read is not answered has no effect") {
 
 TEST_CASE("Overwrites: a fallback node does not overtake a healthy owner") {
   DefaultLevels world;
-  for (const uint32_t node : {0, 1, 3}) world.cluster.Part(node, 2);
+  world.cluster.Crash(2);
   const RequestId id = world.Begin(0, {WriteTo("k", "v")});
   world.cluster.DeliverAll([](const auto& it) { return it.to == NodeId{1}; });
   CHECK(world.Await(id).value().receipt.stand_ins.empty());
   // It counts once that owner is late.
-  CHECK(world.Write(0, {WriteTo("k", "w")}, {1}).value().receipt.stand_ins ==
-        std::vector{NodeId{3}});
+  const WriteReply late = world.Write(0, {WriteTo("k", "w")}, {1}).value();
+  CHECK(late.receipt.stand_ins == std::vector{NodeId{3}});
 }
 
 }  // namespace

@@ -142,7 +142,7 @@ absl::Status AwaitWithoutSync(Cluster& cluster, RequestId id) {
 }
 
 // Clients resend whatever is refused with a retry delay.
-TEST_CASE("Removal: it is not resent if that could undo a queued write") {
+TEST_CASE("Removal: the writes that are queued behind it share its refusal") {
   enum class Later { kWrite, kRead, kOtherKey, kOtherClient };
   for (const auto& [write, removal] : WritesAndRemovals()) {
     for (const Later later :
@@ -173,16 +173,17 @@ TEST_CASE("Removal: it is not resent if that could undo a queued write") {
         const absl::Status refused = AwaitWithoutSync(cluster, id);
         CHECK(absl::IsUnavailable(refused));
         CHECK_FALSE(MayHaveTakenEffect(refused));
-        CHECK(RetryAfterOf(refused).has_value() == (later != Later::kWrite));
-        CHECK(absl::StrContains(refused.message(), "could undo") ==
-              (later == Later::kWrite));
-        CHECK(AwaitWithoutSync(cluster, second).ok());
+        CHECK(RetryAfterOf(refused).has_value());
+        // Otherwise the retry would undo the later write.
+        const absl::Status behind = AwaitWithoutSync(cluster, second);
+        CHECK(behind.ok() == (later != Later::kWrite));
+        CHECK(RetryAfterOf(behind).has_value() == (later == Later::kWrite));
       }
     }
   }
 }
 
-TEST_CASE("Removal: a write that times out behind it is not resent") {
+TEST_CASE("Removal: a write that times out behind it can be resent") {
   for (const bool is_exactly_once : {false, true}) {
     CAPTURE(is_exactly_once);
     Cluster cluster(3);
@@ -201,8 +202,8 @@ TEST_CASE("Removal: a write that times out behind it is not resent") {
     const absl::Status refused =
         AwaitWithoutSync(cluster, cluster.Submit(0, write, hurried));
     CHECK(absl::StrContains(refused.message(), "behind an earlier request"));
-    // Its session repeats an exactly-once write in any case.
-    CHECK(RetryAfterOf(refused).has_value() == is_exactly_once);
+    CHECK_FALSE(MayHaveTakenEffect(refused));
+    CHECK(RetryAfterOf(refused).has_value());
   }
 }
 

@@ -202,6 +202,8 @@ class World {
   static replica::ShardOptions Unpaced() {
     replica::ShardOptions options;
     options.transfer_bytes_per_second = 0;
+    // A scenario says with `durable` when a node fsyncs.
+    options.durability_default = replica::Durability::kWal;
     return options;
   }
   const replica::ShardOptions shard_options_ = Unpaced();

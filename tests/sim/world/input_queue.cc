@@ -9,6 +9,14 @@
 
 namespace dovetail::sim {
 
+replica::ClientTag ClientOf(const replica::ClientRequest& request) {
+  const auto* const write = std::get_if<replica::WriteRequest>(&request.body);
+  const uint64_t call = write != nullptr && write->pipeline != 0
+                            ? write->pipeline
+                            : static_cast<uint64_t>(request.id);
+  return replica::ClientTag{static_cast<uint16_t>(1 + call % 3)};
+}
+
 InputQueue::InputQueue(const PlanOptions& options, replica::Shard& shard,
                        const crdt::CommandSet* commands,
                        net::DiskScheduler::StartPrefetch start_prefetch)

@@ -13,6 +13,9 @@
 
 namespace dovetail::sim {
 
+// One of three, and the same for the writes of a pipeline.
+replica::ClientTag ClientOf(const replica::ClientRequest& request);
+
 class InputQueue {
  public:
   // `options` and `shard` must outlive it.

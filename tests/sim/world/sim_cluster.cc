@@ -463,13 +463,7 @@ void SimCluster::Handle(uint32_t id, Lane& lane, net::Queued queued, Now now) {
   if (plan_.options.background_read_us > 0 && plan_.options.real_queues == 0)
     Warm(nodes_[id], shard, input);
   if (auto* request = std::get_if<replica::ClientRequest>(&input)) {
-    const auto* const write =
-        std::get_if<replica::WriteRequest>(&request->body);
-    const uint64_t call = write != nullptr && write->pipeline != 0
-                              ? write->pipeline
-                              : static_cast<uint64_t>(request->id);
-    request->options.client =
-        replica::ClientTag{static_cast<uint16_t>(1 + call % 3)};
+    request->options.client = ClientOf(*request);
     observer_.BeforeRequest(id, shard, *request);
     shard.HandleRequest(std::move(*request), now);
   } else if (auto* peer = std::get_if<PeerInput>(&input)) {
