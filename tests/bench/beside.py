@@ -8,12 +8,16 @@ under the same load, since machines change their speed. Prints the medians of
 the turns, and of the ratios within each turn. System calls are counted if perf
 is installed and may use tracepoints.
 
-  redis   a primary and two replicas, append-only files fsynced each second;
-          each SET is followed by WAIT 1
+  redis   a primary and two replicas with append-only files; each SET is
+          followed by WAIT 1
   kvrocks the same with Apache Kvrocks, with one worker for each core
   etcd    three members as they come, so each write is fsynced; through the JSON
           gateway
+  wal     the same build of Dovetail, with the durability `wal`
   DIR     the programs of another build of Dovetail
+
+All fsync a write before they acknowledge it. With `--durability wal`, only etcd
+does.
 """
 
 import argparse
@@ -85,20 +89,22 @@ def bench_of(binaries: str, addresses: list[str], pids: list[int]) -> list[str]:
             ",".join(addresses), "--server-pids", ",".join(map(str, pids))]
 
 
-def start_dovetail(stack: contextlib.ExitStack, name: str,
-                   binaries: str, route: bool) -> Store:
+def start_dovetail(stack: contextlib.ExitStack, name: str, binaries: str,
+                   durability: str, route: bool) -> Store:
     directory = stack.enter_context(tempfile.TemporaryDirectory())
     nodes = stack.enter_context(
         Cluster(binaries, directory, secured=False)).nodes
     return Store(name, [*bench_of(binaries, [node.address for node in nodes],
                                   [node.process.pid for node in nodes]),
-                        *["--route"] * route])
+                        "--durability", durability, *["--route"] * route])
 
 
-def start_doors(stack: contextlib.ExitStack, name: str, binaries: str) -> Store:
+def start_doors(stack: contextlib.ExitStack, name: str, binaries: str,
+                durability: str) -> Store:
     """Clients talk to one of the three, as they do to the primary of Redis."""
     directory = stack.enter_context(tempfile.TemporaryDirectory())
-    cluster = stack.enter_context(RedisCluster(binaries, directory, shards=1))
+    cluster = stack.enter_context(RedisCluster(
+        binaries, directory, shards=1, settings=f'durability = "{durability}"'))
     cluster.enable()
     return Store(name, [
         *bench_of(binaries, [f"127.0.0.1:{cluster.port(cluster.nodes[0])}"],
@@ -116,19 +122,22 @@ def replicated_commands(
          *([] if port == ports[0] else follow(ports[0]))] for port in ports]
 
 
-def redis_commands() -> Commands:
+def redis_commands(fsyncs: bool) -> Commands:
     return replicated_commands(
         ["redis-server", "--save", "", "--appendonly", "yes",
+         "--appendfsync", "always" if fsyncs else "everysec",
          "--repl-diskless-sync-delay", "0"],
         lambda port: ["--replicaof", "127.0.0.1", port])
 
 
-def kvrocks_commands() -> Commands:
-    return replicated_commands(["kvrocks", "--dir", ".", "--workers", CORES],
-                               lambda port: ["--slaveof", f"127.0.0.1 {port}"])
+def kvrocks_commands(fsyncs: bool) -> Commands:
+    return replicated_commands(
+        ["kvrocks", "--dir", ".", "--workers", CORES,
+         "--rocksdb.write_options.sync", "yes" if fsyncs else "no"],
+        lambda port: ["--slaveof", f"127.0.0.1 {port}"])
 
 
-def etcd_commands() -> Commands:
+def etcd_commands(_fsyncs: bool) -> Commands:
     taken: set[int] = set()
     clients = [f"127.0.0.1:{free_port(taken)}" for _ in range(3)]
     peers = [f"http://127.0.0.1:{free_port(taken)}" for _ in range(3)]
@@ -141,12 +150,14 @@ def etcd_commands() -> Commands:
          "--initial-advertise-peer-urls", peers[i]] for i in range(3)]
 
 
-def start_other(stack: contextlib.ExitStack, name: str, binaries: str) -> Store:
+def start_other(stack: contextlib.ExitStack, name: str, binaries: str,
+                durability: str) -> Store:
     if shutil.which(PROGRAMS[name]) is None:
         raise ClusterError(f"{PROGRAMS[name]} is not in PATH; it is in "
                            f"{PACKAGES[name]} package")
-    addresses, commands = {"redis": redis_commands, "etcd": etcd_commands,
-                           "kvrocks": kvrocks_commands}[name]()
+    addresses, commands = {
+        "redis": redis_commands, "etcd": etcd_commands,
+        "kvrocks": kvrocks_commands}[name](durability == "fsync")
     log = stack.enter_context(tempfile.TemporaryFile("w+"))
     processes = []
     for command in commands:
@@ -208,6 +219,8 @@ def main() -> int:
                         help="ask Dovetail as clients of Redis do")
     parser.add_argument("--no-route", action="store_true",
                         help="each client sends everything to one node")
+    parser.add_argument("--durability", choices=("fsync", "wal"),
+                        default="fsync")
     parser.add_argument("--workload", default="a")
     parser.add_argument("--records", type=int, default=10_000)
     parser.add_argument("--turns", type=int, default=5)
@@ -215,19 +228,24 @@ def main() -> int:
     words = parser.parse_args()
     if words.turns < 1 or not words.seconds > 0:
         parser.error("--turns and --seconds must be above 0")
-    if words.beside not in PROGRAMS and not os.path.isfile(
+    if words.beside not in (*PROGRAMS, "wal") and not os.path.isfile(
             os.path.join(words.beside, "dovetaild")):
-        parser.error(f"{words.beside} is none of {', '.join(PROGRAMS)}, nor a "
-                     "directory with dovetaild")
+        parser.error(f"{words.beside} is none of {', '.join(PROGRAMS)}, wal, "
+                     "nor a directory with dovetaild")
     common = ["--workload", words.workload, "--records", str(words.records)]
     start = start_doors if words.door else functools.partial(
         start_dovetail, route=not words.no_route)
     try:
         with contextlib.ExitStack() as stack:
-            stores = [start(stack, "dovetail", words.bin),
-                      start_other(stack, words.beside, words.bin)
-                      if words.beside in PROGRAMS
-                      else start(stack, "other", words.beside)]
+            stores = [start(stack, "dovetail", words.bin, words.durability)]
+            if words.beside in PROGRAMS:
+                stores.append(start_other(stack, words.beside, words.bin,
+                                          words.durability))
+            elif words.beside == "wal":
+                stores.append(start(stack, "wal", words.bin, "wal"))
+            else:
+                stores.append(
+                    start(stack, "other", words.beside, words.durability))
             for store in stores:
                 store.run([*common, "--skip-run"])
             for load, shape in LOADS.items():

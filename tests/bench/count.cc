@@ -196,6 +196,8 @@ class ThreeNodes {
              const std::vector<replica::IndexDefinition>& indexes,
              const std::shared_ptr<const replica::BucketDefaults>& buckets) {
     options_.commands = &redis::Commands();
+    // An fsync costs what the kernel does, and is shared by many writes.
+    options_.durability_default = replica::Durability::kWal;
     for (uint32_t i = 0; i < kNodes; ++i) {
       Node& node = nodes_[i];
       node.storage =

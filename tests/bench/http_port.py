@@ -33,7 +33,7 @@ def start_http(stack: contextlib.ExitStack, binaries: str) -> Store:
 
 
 def start_etcd(stack: contextlib.ExitStack, binaries: str) -> Store:
-    store = start_other(stack, "etcd", binaries)
+    store = start_other(stack, "etcd", binaries, "fsync")
     nodes = store.bench.index("--nodes") + 1
     store.bench[nodes] = store.bench[nodes].split(",")[0]
     return store
@@ -70,7 +70,7 @@ def main() -> int:
     try:
         with contextlib.ExitStack() as stack:
             stores = [start_http(stack, words.bin),
-                      start_doors(stack, "Redis port", words.bin)]
+                      start_doors(stack, "Redis port", words.bin, "fsync")]
             if not words.no_etcd:
                 stores.append(start_etcd(stack, words.bin))
             for title, load in loads.items():

@@ -29,7 +29,8 @@ SECTIONS = {
     "bytes-written": ["bench/disk.py written"],
     "rebuilds": ["bench/disk.py --other {previous} rebuild"],
     "the-previous-release": [
-        "bench/beside.py --beside {previous} --turns 9"],
+        "bench/beside.py --beside {previous} --durability wal --turns 9"],
+    "the-cost-of-fsync": ["bench/beside.py --beside wal"],
     "comparison-with-redis-and-etcd": [
         f"bench/beside.py --beside {store} {TURNS}"
         for store in ("redis", "kvrocks", "etcd --records 2000")],

@@ -36,7 +36,7 @@ class Server:
         command = bench_of(self.options.bin, [address], [self.process.pid])
         return Store(arguments, command).run(
             ["--store", "dovetail" if native else "door", "--uniform",
-             "--connections", "1", *arguments.split()])
+             "--connections", "1", "--durability", "wal", *arguments.split()])
 
 
 class Dovetail(Server):
@@ -103,6 +103,8 @@ class OtherStore(Server):
 def dovetail(options: argparse.Namespace, binaries: str, settings: str = "",
              names: str = "a", partitions: int = 256,
              shards: int = 2) -> Iterator[Dovetail]:
+    if binaries == options.bin:  # as the other stores and release 0.4.0
+        settings += '\ndurability = "wal"'
     with tempfile.TemporaryDirectory() as directory, RedisCluster(
             binaries, directory, list(names), shards=shards,
             partitions=partitions, settings=settings) as cluster:
