@@ -56,10 +56,11 @@ struct OneClient {
   uint64_t events = 0;
 };
 
-bool RequiresFirstWrite(const Pending& read) {
-  const auto& session = std::get<replica::ReadRequest>(read.operation).session;
+bool RequiresFirstWrite(const Pending& pending) {
+  const auto session = std::visit(
+      [](const auto& request) { return request.session; }, pending.operation);
   return session && session->events.Contains({kActor, 1}) &&
-         read.coordinator == kCoordinator;
+         pending.coordinator == kCoordinator;
 }
 
 TEST_CASE("Own writes: a read names them if it or the write was sloppy") {
@@ -72,6 +73,17 @@ TEST_CASE("Own writes: a read names them if it or the write was sloppy") {
             (sloppy_write || sloppy_read));
       CHECK_FALSE(RequiresFirstWrite(client.Read("other", sloppy_read)));
     }
+  }
+}
+
+TEST_CASE("Own writes: a write names only the sloppy ones") {
+  for (const bool is_sloppy : {false, true}) {
+    OneClient client;
+    client.Write("k", is_sloppy);
+    Pending reset;
+    reset.operation = ResetCounter("k");
+    client.own.Prepare(reset);
+    CHECK(RequiresFirstWrite(reset) == is_sloppy);
   }
 }
 

@@ -79,7 +79,8 @@ class Shop:
 def copies(shop: Shop) -> None:
     """Before the first contact, when the partitions are a wrong guess."""
     shop.open("till")
-    shop.run("--edge till counter add shop sold 1", "^ok, on this device, on disk$")
+    shop.run("--edge till counter add shop sold 1",
+             "^ok, on this device, on disk$")
     shop.run("--edge till set add shop list milk tea")
     shutil.copytree("till", "image")
     shutil.copytree("till", "clone")

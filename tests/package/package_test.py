@@ -121,7 +121,8 @@ def check_service(machine: Machine) -> None:
             # README.md has the same two commands for three nodes.
             said = machine.run("sh", "-c", "dovetail set add shop cart:1 milk "
                                "bread && dovetail set read shop cart:1")
-            require(said == "ok, 1 acknowledgement, on disk\n{bread, milk}\n", said)
+            require(said == "ok, 1 acknowledgement, on disk\n{bread, milk}\n",
+                    said)
             said = machine.run("/usr/bin/python3", "-c", PYTHON_READ)
             require(said == "['bread', 'milk']\n", said)
             machine.run("dovetail-bench", "--records=100", "--operations=100")

@@ -480,6 +480,7 @@ void Dispatcher::HoldBlocked() {
     writes_.order.Hold(std::move(queue_.front()));
     queue_.pop_front();
   }
+  if (!queue_.empty()) writes_.own.Prepare(queue_.front());
 }
 
 void Dispatcher::Requeue(std::vector<Pending> operations) {

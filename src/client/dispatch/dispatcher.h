@@ -112,7 +112,11 @@ struct ConnectionEvents {
 struct ClientWrites {
   ClientWrites(Platform& platform, const ClientOptions& options,
                WriteOrder::Resume resume)
-      : order(platform, options.operations_per_call_max, std::move(resume)) {}
+      : order(platform, options.operations_per_call_max,
+              [this, resume = std::move(resume)](std::vector<Pending> held) {
+                for (Pending& pending : held) own.Prepare(pending);
+                resume(std::move(held));
+              }) {}
 
   // Once for each operation, in order of submission.
   void Add(Pending& pending) {

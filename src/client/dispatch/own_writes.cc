@@ -1,6 +1,7 @@
 #include "src/client/dispatch/own_writes.h"
 
 #include <algorithm>
+#include <optional>
 #include <variant>
 
 #include "absl/strings/str_cat.h"
@@ -10,13 +11,15 @@
 namespace dovetail::internal {
 namespace {
 
-// An inspection asks what certain replicas hold.
-const replica::ReadRequest* OrdinaryRead(const Pending& pending) {
-  const auto* const read =
-      std::get_if<replica::ReadRequest>(&pending.operation);
-  return read != nullptr && read->only.empty() && !pending.options.here
-             ? read
-             : nullptr;
+// Null for an inspection, which asks what certain replicas hold, and for a
+// write with an id, which acts only on what it carries.
+const crdt::ObjectId* OrdinaryTarget(const Pending& pending) {
+  if (pending.options.here) return nullptr;
+  if (const auto* read = std::get_if<replica::ReadRequest>(&pending.operation))
+    return read->only.empty() ? &read->spec.object : nullptr;
+  const auto& write = std::get<replica::WriteRequest>(pending.operation);
+  return write.id || write.operations.empty() ? nullptr
+                                              : &write.operations[0].object;
 }
 
 }  // namespace
@@ -76,41 +79,44 @@ void OwnWrites::Record(const replica::WriteRequest& write,
     Merge(run, recent_[KeyOf(one.object)]);
 }
 
+OwnWrites::Runs OwnWrites::RunsOf(const Operation& operation) const {
+  if (const auto* read = std::get_if<replica::ReadRequest>(&operation))
+    return RunsOf(KeyOf(read->spec.object));
+  Runs runs;
+  for (const auto& one :
+       std::get<replica::WriteRequest>(operation).operations) {
+    for (const Run& run : RunsOf(KeyOf(one.object))) Merge(run, runs);
+  }
+  return runs;
+}
+
 bool OwnWrites::Require(Pending& pending, OwnWritesToken which) const {
-  auto& read = std::get<replica::ReadRequest>(pending.operation);
-  const Key key = KeyOf(read.spec.object);
-  replica::SessionToken token{partitions_, key.first, {}, {}};
-  for (const Run& run : RunsOf(key)) {
+  const replica::PartitionId partition = KeyOf(*OrdinaryTarget(pending)).first;
+  std::optional<replica::SessionToken>& session =
+      std::visit([](auto& request) -> auto& { return request.session; },
+                 pending.operation);
+  replica::SessionToken token{partitions_, partition, {}, {}};
+  for (const Run& run : RunsOf(pending.operation)) {
     // Any earlier token already lists the sloppy ones.
     if (run.is_sloppy != (which == OwnWritesToken::kSloppy)) continue;
     token.events.InsertRun(run.events);
     pending.coordinator = run.coordinator;
   }
   if (token.events.empty() || DOVETAIL_MUTANT("own writes: are forgotten") ||
-      (read.session && !read.session->CheckFits(key.first, partitions_).ok()))
+      (session && !session->CheckFits(partition, partitions_).ok()))
     return false;
   if (pending.own_writes == OwnWritesToken::kNone)
-    pending.had_session = read.session.has_value();
-  if (read.session) token.MergeFrom(*read.session);
-  read.session = std::move(token);
-  pending.own_writes = which;
+    pending.had_session = session.has_value();
+  if (session) token.MergeFrom(*session);
+  session = std::move(token);
+  pending.own_writes = std::max(pending.own_writes, which);
   pending.weight = Weigh(pending.operation);
   return true;
 }
 
 void OwnWrites::Prepare(Pending& pending) const {
-  if (!has_sloppy_writes_) return;
-  if (OrdinaryRead(pending) != nullptr) {
+  if (has_sloppy_writes_ && OrdinaryTarget(pending) != nullptr)
     Require(pending, OwnWritesToken::kSloppy);
-    return;
-  }
-  // On the other side of a network partition, it would miss the earlier write.
-  const auto* const write =
-      std::get_if<replica::WriteRequest>(&pending.operation);
-  if (write == nullptr || write->operations.empty()) return;
-  const Runs runs = RunsOf(KeyOf(write->operations.front().object));
-  if (!runs.empty() && runs.back().is_sloppy)
-    pending.coordinator = runs.back().coordinator;
 }
 
 bool OwnWrites::OnResult(Pending& pending, Result& result,
@@ -118,21 +124,23 @@ bool OwnWrites::OnResult(Pending& pending, Result& result,
   if (partitions_ == 0) partitions_ = partitions;
   if (partitions_ == 0) return false;
   const bool has_token = pending.own_writes != OwnWritesToken::kNone;
-  if (has_token && absl::IsDeadlineExceeded(result.status())) {
+  if (has_token && absl::IsDeadlineExceeded(result.status()) &&
+      std::holds_alternative<replica::ReadRequest>(pending.operation)) {
     result = absl::UnavailableError(
-        absl::StrCat("the read could not be shown to include this client's own "
-                     "writes: ",
+        absl::StrCat("no node that could be reached in time has this client's "
+                     "earlier writes to the key: ",
                      result.status().message()));
   }
   if (!result.ok()) return false;
   const auto* const write =
       std::get_if<replica::WriteRequest>(&pending.operation);
-  if (const auto* written = std::get_if<replica::WriteReply>(&*result)) {
+  if (auto* written = std::get_if<replica::WriteReply>(&*result)) {
     if (write != nullptr) Record(*write, *written);
+    if (has_token && !pending.had_session) written->session.reset();
     return false;
   }
   auto& reply = std::get<replica::ReadReply>(*result);
-  if (!reply.receipt.stand_ins.empty() && OrdinaryRead(pending) != nullptr &&
+  if (!reply.receipt.stand_ins.empty() && OrdinaryTarget(pending) != nullptr &&
       pending.own_writes != OwnWritesToken::kAll &&
       Require(pending, OwnWritesToken::kAll))
     return true;

@@ -6,6 +6,10 @@
 // Every write is remembered, since it may be the read that meets a fallback
 // node. Requests that settle for one replica have given up this guarantee.
 //
+// A write carries the sloppy writes to its keys in the same way, or on the
+// other side of a network partition a delete would miss them. It does not carry
+// the others, since it could then not be written to fallback nodes.
+//
 // The keys that were written longest ago are merged into one entry for each
 // partition, so that the memory is bounded and the guarantee is not.
 #ifndef DOVETAIL_SRC_CLIENT_DISPATCH_OWN_WRITES_H_
@@ -31,7 +35,8 @@ class OwnWrites {
   // each.
   static constexpr size_t kRecentKeys = 14'000;
 
-  // For a new operation: sets its token, and the node that it should go to.
+  // Sets the token of an operation, and the node that it should go to. Call it
+  // again before each send, since earlier writes may have been answered.
   void Prepare(Pending& pending) const;
   // Returns true if `pending`, a read, has been changed and must be sent again.
   // `partitions` is the cluster's number of them.
@@ -53,10 +58,11 @@ class OwnWrites {
   static void Merge(Run run, Runs& runs);
   Key KeyOf(const crdt::ObjectId& object) const;
   Runs RunsOf(const Key& key) const;
+  Runs RunsOf(const Operation& operation) const;
   void Record(const replica::WriteRequest& write,
               const replica::WriteReply& reply);
   // Returns false if there are no such writes.
-  bool Require(Pending& read, OwnWritesToken which) const;
+  bool Require(Pending& pending, OwnWritesToken which) const;
 
   uint32_t partitions_ = 0;
   bool has_sloppy_writes_ = false;

@@ -13,7 +13,8 @@
 
 namespace dovetail::internal {
 
-// Which of the client's writes a read's session token lists (own_writes.h).
+// Which of the client's writes an operation's session token lists
+// (own_writes.h).
 enum class OwnWritesToken : uint8_t { kNone, kSloppy, kAll };
 
 // An operation from its submission to its result.

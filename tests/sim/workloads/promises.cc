@@ -201,6 +201,7 @@ class PromiseWorkload final : public Workload {
       if (call->writes.size() > 1) write.pipeline = pipeline;
       const auto pending = std::make_shared<internal::Pending>();
       pending->operation = std::move(write);
+      if (item.is_retired) own_.Prepare(*pending);
       Send(node, pending, [=, this, &item](Result result) {
         CheckAvailable(item, *call, call->writes[i], result);
         call->results[i] = std::move(result);
@@ -277,7 +278,11 @@ class PromiseWorkload final : public Workload {
     SingleStore after = item.store;
     after.Apply(write);
     if (write.verb == crdt::Verb::kDelete && world_.runs(call.node))
-      return DeleteAgain(call.node, item);
+      return Delete(call.node, item);
+    const size_t node = Below(world_.size());
+    if (is_acknowledged && Below(4) == 0 && world_.runs(node) &&
+        !world_.node(node).is_stopping)
+      return Delete(node, item);
     const crdt::Type type = TypeAt(item.place);
     const bool commutes =
         write.verb == crdt::Verb::kWriteBlind ||
@@ -288,13 +293,13 @@ class PromiseWorkload final : public Workload {
       if (!is_acknowledged) item.outcomes.insert(item.store.Show());
     }
     // The client reads its own write, through any node.
-    const size_t node = Below(world_.size());
     if (is_acknowledged && world_.runs(node))
       Read(node, item, /*is_judged=*/!item.outcomes.empty());
   }
 
-  // A full reply vouches for the delete, whatever the first attempt has done.
-  void DeleteAgain(size_t node, Item& item) {
+  // A full reply vouches for it, whatever an earlier attempt has done, and also
+  // if only fallback nodes have the client's last write.
+  void Delete(size_t node, Item& item) {
     Begin(node, item, {{crdt::Verb::kDelete}},
           [this, &item](const OpenCall& call) {
             Record(item, call, 0);
