@@ -22,7 +22,7 @@ LOAD = "--load {bin}/region_load"
 TURNS = "--turns 5 --seconds 1"
 # Scripts are under tests/ and get --bin. {previous} has the previous release.
 SECTIONS = {
-    "defaults": ["demo/bench.py"],
+    "defaults": ["demo/bench.py", "bench/beside.py --beside wal"],
     "latency-under-load": [
         "bench/curve.py --seconds 4 --plot docs/latency.svg"],
     "cluster-size": ["bench/cluster_size.py"],
@@ -30,7 +30,6 @@ SECTIONS = {
     "rebuilds": ["bench/disk.py --other {previous} rebuild"],
     "the-previous-release": [
         "bench/beside.py --beside {previous} --durability wal --turns 9"],
-    "the-cost-of-fsync": ["bench/beside.py --beside wal"],
     "comparison-with-redis-and-etcd": [
         f"bench/beside.py --beside {store} {TURNS}"
         for store in ("redis", "kvrocks", "etcd --records 2000")],

@@ -55,6 +55,26 @@ struct Shop {
   TillLink link{cluster, till};
 };
 
+// The edge receives only the siblings that fit into one reply, and takes them
+// for all (docs/limits.md).
+TEST_CASE("Follow: a delete removes siblings that exceed a reply" *
+          doctest::should_fail()) {
+  Shop shop;
+  crdt::Operation blind = Op(Type::kMultiValue, crdt::Verb::kWriteBlind, "k");
+  for (const char sibling : {'a', 'b', 'c'}) {
+    blind.value = std::string(1'000'000, sibling);
+    shop.Write(blind);
+  }
+  shop.Follow("k");
+  const bool is_deleted =
+      shop.till.Write({Op(Type::kMultiValue, crdt::Verb::kDelete, "k")}, kNowMs)
+          .ok();
+  shop.link.Upload();
+  shop.cluster.DeliverAll();
+  CHECK((!is_deleted ||
+         shop.cluster.Show(0, Type::kMultiValue, "k") == "absent"));
+}
+
 TEST_CASE("Follow: a write that overtakes a comparison goes with its removal") {
   for (const bool is_new_object : {true, false}) {
     for (const bool is_safe : {true, false}) {

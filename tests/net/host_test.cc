@@ -284,6 +284,8 @@ TEST_CASE("Host: one source with 10,000 requests holds up no other") {
     std::vector<ClientRequest> requests;
     for (uint64_t i = first; i < first + count; ++i) {
       requests.push_back(Add(i, "k" + std::to_string(i % 50), 1));
+      // The writes of many turns would be answered together, after one fsync.
+      requests.back().options.durability = replica::Durability::kWal;
     }
     return requests;
   };

@@ -230,6 +230,8 @@ process_test("real: one client's writes to a key keep their order"
              own_writes_test.py ${through} order)
 process_test("real: a client reads its own writes in a network partition"
              own_writes_test.py ${through} reads)
+process_test("real: a client's delete does not miss its own sloppy write"
+             own_writes_test.py deletes)
 process_test("real: a planned restart leaves no forwarded write in doubt"
              clean_stop_test.py --restarts 1)
 process_test("real: three rolling restarts leave no write in doubt"

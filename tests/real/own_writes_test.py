@@ -162,5 +162,31 @@ def reads(stage):
                    f"missed their write, such as {reader.missed[0]}")
 
 
+def deletes(stage):
+    """A delete may fail over to owners that lack the client's own write."""
+    nodes = stage.start("abcde", promises.hosts())
+    caller = stage.caller("exec --route", *nodes)
+    keys = [stage.unique("k") for _ in range(4 * READ_KEYS)]
+    write, delete = op("register write", value="v"), op("register delete")
+    with stage.cut_off(*nodes[:2]):
+        stage.await_sides(nodes[:2], nodes[2:])
+        results = caller.run([at(key, it) for key in keys
+                              for it in (write, delete)])
+    stage.await_whole()
+    written = [(at(key, write), deleted) for key, first, deleted
+               in zip(keys, results[::2], results[1::2]) if first["ok"]]
+    kept = [it for it, deleted in written if promises.is_retriable(deleted)]
+    gone = [it for it, deleted in written if deleted["ok"]]
+    if not kept or not gone:
+        yield f"{len(kept)} deletes were refused, and {len(gone)} succeeded"
+    harness.wait_until(
+        lambda: State() not in promises.states(stage.everyone, kept),
+        "the fallback nodes to hand their writes over")
+    for one, state in zip(gone, promises.states(stage.everyone, gone)):
+        if state != State():
+            yield f"{one['key']} was deleted, but shows {state}"
+
+
 if __name__ == "__main__":
-    sys.exit(promises.main(__doc__, order, reads, with_hosts=(reads,)))
+    sys.exit(promises.main(__doc__, order, reads, deletes,
+                           with_hosts=(reads, deletes)))

@@ -43,6 +43,14 @@ def programs(options: argparse.Namespace, release: str) -> Iterator[list[str]]:
             print(f"  {release}/{source} is left out: it needs --python")
 
 
+def disable_flag(node: LoneNode, edge: str) -> None:
+    """The program of 0.3.0 enables this flag without a subscription. That is a
+    removal, which fails if it finds nothing (docs/release-notes.md)."""
+    node.run("edge", "open", edge).check_returncode()
+    node.run("--edge", edge, "dwflag", "disable", "py-edge",
+             "k").check_returncode()
+
+
 @contextlib.contextmanager
 def serving(binaries: str, release: str,
             directory: str) -> Iterator[tuple[LoneNode, list[str]]]:
@@ -56,6 +64,8 @@ def serving(binaries: str, release: str,
     with node:
         if release in SETUP:
             node.run(*SETUP[release]).check_returncode()
+        if release == "de00d163":
+            disable_flag(node, os.path.join(directory, "py-edge"))
         if release in WITH_USERS:
             node.admit_users("notes", "{u:$sub}")
         yield node, arguments

@@ -45,13 +45,14 @@ constexpr MarkElsewhere kMarks[] = {
      "Pace: it halves while requests take longer than usual*"},
     {"sync: a stream waits for its time", nullptr,
      "Pace: a log that is streamed waits for its time"},
+    // Conditional batches fsync their replicas, which leaves almost no time.
+    {"conditions: an increment outlives its batch", nullptr, nullptr},
     // Saved plans reach these.
     {"autopilot: no member would keep data", nullptr, nullptr},
     {"cluster: a founder may have resigned", nullptr, nullptr},
     {"cluster: all founders would leave before they have met", nullptr,
      nullptr},
     {"cluster: converges late because of round trips", nullptr, nullptr},
-    {"conditions: an increment outlives its batch", nullptr, nullptr},
     {"edge: discards a write that waits for lost events", nullptr, nullptr},
     {"edge: recreates an expired object without a majority", nullptr, nullptr},
     {"edge: waits until a node that is out is removed", nullptr, nullptr},

@@ -216,7 +216,8 @@ class Dispatcher {
   // Whether the lookup goes to another node.
   bool OnLookupAnswer(Link& link, uint64_t id, const absl::Status& status);
   void ScheduleRetry(const DelayedRetries::Group& group);
-  // Takes from the front of the queue what may not join the next call.
+  // Takes from the front of the queue what may not join the next call, and
+  // brings the token of the next operation up to date.
   void HoldBlocked();
   // Returns `operations` to the queue, ahead of those that were added later.
   void Requeue(std::vector<Pending> operations);
