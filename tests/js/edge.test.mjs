@@ -174,7 +174,10 @@ test("an edge that downloads have filled can be emptied", async (t) => {
     async (edge) => {
       await edge.evict("other");
       await edge.bucket(name).dropIndex("/n");
-      for (const key of keys) await edge.bucket(name).register(key).delete();
+      for (const key of keys) {
+        const value = edge.bucket(name).register(key);
+        if ((await value.observe()).present) await value.delete();
+      }
     },
   ]) {
     const edge = await newEdge(t, { bytesMax: 4 << 20 });
