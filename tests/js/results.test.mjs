@@ -18,6 +18,10 @@ function onBoth(name, run) {
     test(`${name}, on ${kind}`, async (t) => {
       const db = await open(t);
       const bucketName = unique();
+      if (open === newEdge) {
+        await db.subscribe(bucketName);
+        await db.sync();
+      }
       await run(db.bucket(bucketName), { t, db, bucketName });
     });
   }

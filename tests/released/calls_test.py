@@ -44,7 +44,7 @@ def programs(options: argparse.Namespace, release: str) -> Iterator[list[str]]:
 
 
 def disable_flag(node: LoneNode, edge: str) -> None:
-    """The program of 0.3.0 enables this flag without a subscription. That is a
+    """The program of 0.2.0 enables this flag without a subscription. That is a
     removal, which fails if it finds nothing (docs/release-notes.md)."""
     node.run("edge", "open", edge).check_returncode()
     node.run("--edge", edge, "dwflag", "disable", "py-edge",

@@ -30,6 +30,15 @@ from web_cluster import install_package, open_web_ports  # noqa: E402
 
 WITH_LONE_NODE = "e9ebbaec"
 BUCKETS = ("kept", "timed")
+# As calls_test.disable_flag, for the program of 0.3.0.
+DISABLE_FLAG = """
+import { openEdge } from "dovetail";
+const [node, directory] = process.argv.slice(2);
+const edge = await openEdge(`${directory}/js-edge`, { nodes: [node] });
+await edge.bucket("js-edge").dwflag("k").disable();
+await edge.sync();
+await edge.close();
+"""
 
 
 def run_program(binaries: str, release: str, site: Path) -> Iterator[str]:
@@ -37,6 +46,9 @@ def run_program(binaries: str, release: str, site: Path) -> Iterator[str]:
     program = shutil.copy(HERE / release / "program.mjs", site)
     with (tempfile.TemporaryDirectory(dir=site) as directory,
           serving(binaries, release, directory) as (_, arguments)):
+        if release == "e9ebbaec":
+            (site / "flag.mjs").write_text(DISABLE_FLAG, encoding="utf-8")
+            yield from failures(["node", str(site / "flag.mjs")], arguments)
         yield from failures(["node", program], arguments)
 
 
