@@ -53,6 +53,8 @@ replica::ShardOptions OptionsOf(const World::Setup& setup) {
   options.commands = &redis::Commands();
   options.log_block_events = 4;  // simulated logs are short
   options.write_default = setup.w;
+  // The harder case for leases: a power failure loses acknowledged writes.
+  options.durability_default = replica::Durability::kWal;
   options.home_back_after = setup.home_back_after;
   options.request_timeout_default = setup.timeout;
   if (setup.small_trees) {
