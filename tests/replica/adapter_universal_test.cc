@@ -103,6 +103,8 @@ TEST_CASE("Universal compaction: a full disk has room to compact everything") {
   SUBCASE("deleting frees it") {
     it.DeleteAll();
     it.AwaitFileBytesBelow(1 << 20);
+    // RocksDB deletes the old files after it has stopped counting them.
+    WaitUntil([&] { return it.storage->CheckSpace(SpaceUse::kNewData).ok(); });
   }
   SUBCASE("leveled compaction releases the headroom") { it.Open(false); }
   for (int i = 0; i < 50; ++i) REQUIRE(it.Write(UINT32_MAX).ok());
