@@ -8,6 +8,7 @@
 #include "crdt/hooks.h"
 #include "crdt/json/collect.h"
 #include "crdt/limits.h"
+#include "crdt/types/register.h"
 #include "crdt/types/sketch.h"
 
 namespace dovetail::crdt {
@@ -21,6 +22,13 @@ static_assert(kLeafDotsMax * kDotBytesMax + kPathBytesMax < kDeltaBytesMax);
 bool IsValue(const Leaf::Entry& entry) {
   return !std::holds_alternative<Tally>(entry.second) &&
          entry.first != kTotalDot;
+}
+
+// Zero unless it is a value that FitSiblings may omit.
+size_t SiblingBytesOf(const Payload& payload) {
+  return StampedIn(payload) != nullptr || std::holds_alternative<Value>(payload)
+             ? kDotBytesMax + PayloadBytesMax(payload)
+             : 0;
 }
 
 }  // namespace
@@ -89,6 +97,35 @@ absl::Status CheckLeafRoom(const Leaf& held, const DeltaLeaf& change) {
     return refuse(kLeafBytesMax, "kLeafBytesMax");
   }
   return absl::OkStatus();
+}
+
+Leaf FitSiblings(const Leaf& leaf) {
+  const Stamped* const winner = WinnerOf(leaf);
+  size_t bytes = winner == nullptr ? 0 : winner->bytes.size();
+  Leaf fit;
+  for (const auto& [dot, payload] : leaf.entries()) {
+    const size_t more = SiblingBytesOf(payload);
+    if (more > 0 && (winner == nullptr || StampedIn(payload) != winner)) {
+      if (bytes > kFollowedLeafBytesMax) continue;
+      bytes += more;
+    }
+    fit.Append(dot, payload);
+  }
+  return fit;
+}
+
+absl::Status CheckRemovesAllSiblings(const Leaf& held,
+                                     const DeltaLeaf& change) {
+  if (!change.store.empty()) return absl::OkStatus();
+  size_t bytes = 0;
+  for (const auto& [dot, payload] : held.entries())
+    bytes += SiblingBytesOf(payload);
+  if (bytes <= kFollowedLeafBytesMax) return absl::OkStatus();
+  return absl::ResourceExhaustedError(absl::StrCat(
+      ToString(change.object), ": its concurrent values exceed ",
+      kFollowedLeafBytesMax,
+      " bytes (kFollowedLeafBytesMax), so this edge may not have them all. "
+      "Overwrite them and sync first, or remove them through a client"));
 }
 
 }  // namespace dovetail::crdt

@@ -10,6 +10,7 @@
 #include "crdt/delta.h"
 #include "crdt/dot.h"
 #include "crdt/leaf.h"
+#include "crdt/limits.h"
 #include "crdt/type.h"
 
 namespace dovetail::crdt {
@@ -31,6 +32,17 @@ bool AddsSibling(Type leaf_type, const DeltaLeaf& change);
 // Cost: O(dots of both). Errors: ResourceExhausted (kLeafDotsMax,
 // kLeafBytesMax).
 absl::Status CheckLeafRoom(const Leaf& held, const DeltaLeaf& change);
+
+// Two values at their limit, and more than a read can show.
+inline constexpr size_t kFollowedLeafBytesMax = kReplyBytesMax + (64 << 10);
+
+// What an edge gets of a leaf. It omits values only once it exceeds
+// kFollowedLeafBytesMax, so that the edge can tell that some may be missing.
+// The winner of a register is never omitted.
+Leaf FitSiblings(const Leaf& leaf);
+// Before an edge applies its own `change` to `held`. A removal would leave the
+// omitted values. Errors: ResourceExhausted.
+absl::Status CheckRemovesAllSiblings(const Leaf& held, const DeltaLeaf& change);
 
 }  // namespace dovetail::crdt
 

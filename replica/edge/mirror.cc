@@ -351,6 +351,7 @@ absl::Status Mirror::Apply(const crdt::Delta& delta, OwnEntries& own) {
             crdt::CheckSiblings(type, held, leaf.superseded));
       }
       DOVETAIL_RETURN_IF_ERROR(crdt::CheckLeafRoom(held, leaf));
+      DOVETAIL_RETURN_IF_ERROR(crdt::CheckRemovesAllSiblings(held, leaf));
       if (!crdt::IsDocument(leaf)) return JoinOwn(delta.events, leaf, held);
       DOVETAIL_RETURN_IF_ERROR(CheckTargets(delta.events, leaf, held));
       DOVETAIL_RETURN_IF_ERROR(JoinOwn(delta.events, leaf, held));

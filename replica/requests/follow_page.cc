@@ -9,7 +9,7 @@
 #include "crdt/hooks.h"
 #include "crdt/json/collect.h"
 #include "crdt/limits.h"
-#include "crdt/types/register.h"
+#include "crdt/siblings.h"
 #include "replica/hash.h"
 #include "replica/partition/documents.h"
 #include "replica/partition/leaf_parts.h"
@@ -30,8 +30,6 @@ constexpr size_t kGuessedRunsMax = 16'384;
 // Of objects that are sent whole for the sake of leaves that show nothing.
 constexpr size_t kSmallLeavesMax = 32;
 constexpr size_t kWholeBytesMax = 32 << 10;
-// Two values at their limit.
-constexpr size_t kFollowedLeafBytesMax = 2 * crdt::kValueBytesMax + (64 << 10);
 // What a delta has changed arrives in one page, up to this size.
 constexpr size_t kPageBytesHardMax = kFollowBytesMax - 3 * kFollowEventBytesMax;
 
@@ -40,20 +38,8 @@ constexpr size_t kPageBytesHardMax = kFollowBytesMax - 3 * kFollowEventBytesMax;
 crdt::Leaf FitForAnswer(const crdt::Leaf& leaf) {
   if (leaf.size() < 2) return leaf;
   if (std::holds_alternative<crdt::JsonEntry>(leaf.entries().front().second))
-    return crdt::FitDocument(leaf, kFollowedLeafBytesMax);
-  const crdt::Stamped* const winner = crdt::WinnerOf(leaf);
-  size_t bytes = winner == nullptr ? 0 : winner->bytes.size();
-  crdt::Leaf fit;
-  for (const auto& [dot, payload] : leaf.entries()) {
-    const bool stamped = crdt::StampedIn(payload) != nullptr;
-    const bool wins = stamped && crdt::StampedIn(payload) == winner;
-    const size_t more = crdt::kDotBytesMax + crdt::PayloadBytesMax(payload);
-    const bool value = stamped || std::holds_alternative<crdt::Value>(payload);
-    if (value && !wins && bytes + more > kFollowedLeafBytesMax) continue;
-    if (!wins) bytes += more;
-    fit.Append(dot, payload);
-  }
-  return fit;
+    return crdt::FitDocument(leaf, crdt::kFollowedLeafBytesMax);
+  return crdt::FitSiblings(leaf);
 }
 
 size_t BytesOfName(const crdt::ObjectId& object) {
