@@ -432,7 +432,8 @@ void Dispatcher::OnAnswer(Link& link, uint64_t id,
     operations[i].ticket.OnAnswered(status.ok() ||
                                     net::MayHaveTakenEffect(status));
   }
-  if (const auto group = delayed_.AddRefused(operations, *results, SteadyNow()))
+  const absl::Duration now = SteadyNow();
+  if (const auto group = delayed_.AddRefused(operations, *results, now))
     ScheduleRetry(*group);
   Pump();  // the node works while the callbacks run
   for (size_t i = 0; i < operations.size(); ++i) {
@@ -442,7 +443,8 @@ void Dispatcher::OnAnswer(Link& link, uint64_t id,
     } else if (events_.unavailable &&
                IsUnavailableWithoutEffect(result.status())) {
       events_.unavailable(std::move(operations[i]), link.id, result.status());
-    } else if (writes_.own.OnResult(operations[i], result, hello_.partitions)) {
+    } else if (writes_.own.OnResult(operations[i], result,
+                                    {link.id, hello_.partitions}, now)) {
       writes_.order.Repeat(std::move(operations[i]));
     } else {
       if (events_.result) events_.result(operations[i], result);
@@ -480,7 +482,7 @@ void Dispatcher::HoldBlocked() {
     writes_.order.Hold(std::move(queue_.front()));
     queue_.pop_front();
   }
-  if (!queue_.empty()) writes_.own.Prepare(queue_.front());
+  if (!queue_.empty()) writes_.own.Prepare(queue_.front(), SteadyNow());
 }
 
 void Dispatcher::Requeue(std::vector<Pending> operations) {

@@ -114,14 +114,14 @@ struct ClientWrites {
                WriteOrder::Resume resume)
       : order(platform, options.operations_per_call_max,
               [this, resume = std::move(resume)](std::vector<Pending> held) {
-                for (Pending& pending : held) own.Prepare(pending);
+                for (Pending& pending : held) own.Prepare(pending, SteadyNow());
                 resume(std::move(held));
               }) {}
 
   // Once for each operation, in order of submission.
   void Add(Pending& pending) {
     order.Add(pending);
-    own.Prepare(pending);
+    own.Prepare(pending, SteadyNow());
   }
 
   WriteOrder order;

@@ -37,6 +37,8 @@ void OwnWrites::Merge(Run run, Runs& runs) {
     } else {
       run.events = std::max(run.events, same->events);
     }
+    run.writes_until = std::max(run.writes_until, same->writes_until);
+    run.reads_until = std::max(run.reads_until, same->reads_until);
     runs.erase(same);
   }
   runs.push_back(run);
@@ -60,12 +62,12 @@ OwnWrites::Runs OwnWrites::RunsOf(const Key& key) const {
 }
 
 void OwnWrites::Record(const replica::WriteRequest& write,
-                       const replica::WriteReply& reply) {
+                       const replica::WriteReply& reply, absl::Duration now) {
   const replica::Receipt& receipt = reply.receipt;
   if (receipt.required < 2 || reply.events.count == 0 || receipt.nodes.empty())
     return;
-  const Run run{reply.events, receipt.nodes.front(),
-                !receipt.stand_ins.empty()};
+  const Run run{reply.events, receipt.nodes.front(), !receipt.stand_ins.empty(),
+                now + kSettleTime};
   has_sloppy_writes_ |= run.is_sloppy;
   if (recent_.size() >= kRecentKeys) {
     // any order: it decides only which coordinator is tried first
@@ -90,15 +92,20 @@ OwnWrites::Runs OwnWrites::RunsOf(const Operation& operation) const {
   return runs;
 }
 
-bool OwnWrites::Require(Pending& pending, OwnWritesToken which) const {
+bool OwnWrites::Require(Pending& pending, OwnWritesToken which,
+                        absl::Duration now) const {
+  const bool is_read =
+      std::holds_alternative<replica::ReadRequest>(pending.operation);
   const replica::PartitionId partition = KeyOf(*OrdinaryTarget(pending)).first;
   std::optional<replica::SessionToken>& session =
       std::visit([](auto& request) -> auto& { return request.session; },
                  pending.operation);
   replica::SessionToken token{partitions_, partition, {}, {}};
   for (const Run& run : RunsOf(pending.operation)) {
-    // Any earlier token already lists the sloppy ones.
-    if (run.is_sloppy != (which == OwnWritesToken::kSloppy)) continue;
+    const bool is_unsettled =
+        run.is_sloppy && now < (is_read ? run.reads_until : run.writes_until);
+    // Any earlier token already lists the unsettled ones.
+    if (is_unsettled != (which == OwnWritesToken::kSloppy)) continue;
     token.events.InsertRun(run.events);
     pending.coordinator = run.coordinator;
   }
@@ -114,18 +121,39 @@ bool OwnWrites::Require(Pending& pending, OwnWritesToken which) const {
   return true;
 }
 
-void OwnWrites::Prepare(Pending& pending) const {
-  if (has_sloppy_writes_ && OrdinaryTarget(pending) != nullptr)
-    Require(pending, OwnWritesToken::kSloppy);
+void OwnWrites::Settle(const replica::ReadRequest& read,
+                       std::optional<replica::NodeId> coordinator,
+                       absl::Duration now) {
+  const auto settle = [&](auto& table, const auto& key) {
+    const auto found = table.find(key);
+    if (found == table.end()) return;
+    for (Run& run : found->second) {
+      if (coordinator.value_or(run.coordinator) == run.coordinator &&
+          read.session->events.ContainsRun(run.events))
+        run.reads_until = std::min(run.reads_until, now + kSettleTime);
+    }
+  };
+  const Key key = KeyOf(read.spec.object);
+  settle(oldest_, key.first);
+  settle(older_, key);
+  settle(recent_, key);
 }
 
-bool OwnWrites::OnResult(Pending& pending, Result& result,
-                         uint32_t partitions) {
-  if (partitions_ == 0) partitions_ = partitions;
+void OwnWrites::Prepare(Pending& pending, absl::Duration now) const {
+  if (has_sloppy_writes_ && OrdinaryTarget(pending) != nullptr)
+    Require(pending, OwnWritesToken::kSloppy, now);
+}
+
+bool OwnWrites::OnResult(Pending& pending, Result& result, const Source& source,
+                         absl::Duration now) {
+  if (partitions_ == 0) partitions_ = source.partitions;
   if (partitions_ == 0) return false;
   const bool has_token = pending.own_writes != OwnWritesToken::kNone;
-  if (has_token && absl::IsDeadlineExceeded(result.status()) &&
-      std::holds_alternative<replica::ReadRequest>(pending.operation)) {
+  const auto* const read =
+      std::get_if<replica::ReadRequest>(&pending.operation);
+  if (has_token && read != nullptr &&
+      absl::IsDeadlineExceeded(result.status())) {
+    Settle(*read, source.node, now);
     result = absl::UnavailableError(
         absl::StrCat("no node that could be reached in time has this client's "
                      "earlier writes to the key: ",
@@ -135,15 +163,18 @@ bool OwnWrites::OnResult(Pending& pending, Result& result,
   const auto* const write =
       std::get_if<replica::WriteRequest>(&pending.operation);
   if (auto* written = std::get_if<replica::WriteReply>(&*result)) {
-    if (write != nullptr) Record(*write, *written);
+    if (write != nullptr) Record(*write, *written, now);
     if (has_token && !pending.had_session) written->session.reset();
     return false;
   }
   auto& reply = std::get<replica::ReadReply>(*result);
   if (!reply.receipt.stand_ins.empty() && OrdinaryTarget(pending) != nullptr &&
       pending.own_writes != OwnWritesToken::kAll &&
-      Require(pending, OwnWritesToken::kAll))
+      Require(pending, OwnWritesToken::kAll, now))
     return true;
+  if (has_token && read != nullptr && reply.receipt.stand_ins.empty() &&
+      reply.receipt.required >= 2)
+    Settle(*read, std::nullopt, now);
   if (has_token && !pending.had_session) reply.session.reset();
   return false;
 }

@@ -10,6 +10,10 @@
 // other side of a network partition a delete would miss them. It does not carry
 // the others, since it could then not be written to fallback nodes.
 //
+// A sloppy write must not burden its key for ever. Writes carry it only for
+// kSettleTime. Reads carry it until kSettleTime after a full reply has shown
+// that an owner has it, or its coordinator has been unable to show it.
+//
 // The keys that were written longest ago are merged into one entry for each
 // partition, so that the memory is bounded and the guarantee is not.
 #ifndef DOVETAIL_SRC_CLIENT_DISPATCH_OWN_WRITES_H_
@@ -18,11 +22,13 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <utility>
 
 #include "absl/container/flat_hash_map.h"
 #include "absl/container/inlined_vector.h"
 #include "absl/functional/function_ref.h"
+#include "absl/time/time.h"
 #include "crdt/dot.h"
 #include "replica/ids.h"
 #include "src/client/dispatch/pending.h"
@@ -31,16 +37,23 @@ namespace dovetail::internal {
 
 class OwnWrites {
  public:
-  // At most twice as many keys are remembered one by one, in about 100 bytes
+  // At most twice as many keys are remembered one by one, in about 120 bytes
   // each.
   static constexpr size_t kRecentKeys = 14'000;
+  // Far more than owners that are in contact take to exchange an event.
+  static constexpr absl::Duration kSettleTime = absl::Minutes(10);
+
+  struct Source {
+    replica::NodeId node{};   // that has given a result
+    uint32_t partitions = 0;  // of its cluster
+  };
 
   // Sets the token of an operation, and the node that it should go to. Call it
   // again before each send, since earlier writes may have been answered.
-  void Prepare(Pending& pending) const;
+  void Prepare(Pending& pending, absl::Duration now) const;
   // Returns true if `pending`, a read, has been changed and must be sent again.
-  // `partitions` is the cluster's number of them.
-  bool OnResult(Pending& pending, Result& result, uint32_t partitions);
+  bool OnResult(Pending& pending, Result& result, const Source& source,
+                absl::Duration now);
   // Drops the writes of nodes that have left, which may never be seen again.
   void KeepCoordinators(absl::FunctionRef<bool(replica::NodeId)> is_member);
 
@@ -50,6 +63,9 @@ class OwnWrites {
     crdt::DotRun events;
     replica::NodeId coordinator{};
     bool is_sloppy = false;
+    // Of a sloppy one: until when writes and reads carry it.
+    absl::Duration writes_until = absl::InfiniteDuration();
+    absl::Duration reads_until = absl::InfiniteDuration();
   };
   using Runs = absl::InlinedVector<Run, 1>;  // the latest last
   using Key = std::pair<replica::PartitionId, size_t>;
@@ -60,9 +76,14 @@ class OwnWrites {
   Runs RunsOf(const Key& key) const;
   Runs RunsOf(const Operation& operation) const;
   void Record(const replica::WriteRequest& write,
-              const replica::WriteReply& reply);
+              const replica::WriteReply& reply, absl::Duration now);
   // Returns false if there are no such writes.
-  bool Require(Pending& pending, OwnWritesToken which) const;
+  bool Require(Pending& pending, OwnWritesToken which,
+               absl::Duration now) const;
+  // Starts the kSettleTime of the sloppy writes that `read` has carried; with
+  // a `coordinator`, only of that node's.
+  void Settle(const replica::ReadRequest& read,
+              std::optional<replica::NodeId> coordinator, absl::Duration now);
 
   uint32_t partitions_ = 0;
   bool has_sloppy_writes_ = false;

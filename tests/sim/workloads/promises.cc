@@ -136,7 +136,10 @@ class PromiseWorkload final : public Workload {
             result = std::get<replica::ReadReply>(*std::move(reply.body));
           }
           faults_.Look();
-          if (!own_.OnResult(*pending, result, world_.partitions()))
+          if (!own_.OnResult(
+                  *pending, result,
+                  {static_cast<replica::NodeId>(node), world_.partitions()},
+                  world_.now()))
             return done(std::move(result));
           world_.After(absl::ZeroDuration(), [=, this] {
             if (world_.runs(node)) Send(node, pending, done);
@@ -161,7 +164,7 @@ class PromiseWorkload final : public Workload {
   void Read(size_t node, Item& item, bool is_judged = true) {
     const auto pending = std::make_shared<internal::Pending>();
     pending->operation = replica::ReadRequest{item.place, {}};
-    own_.Prepare(*pending);
+    own_.Prepare(*pending, world_.now());
     item.is_busy = true;
     const auto is_over = std::make_shared<bool>(false);
     world_.After(kPromiseCallLostAfter, [&item, is_over] {
@@ -186,6 +189,17 @@ class PromiseWorkload final : public Workload {
     });
   }
 
+  // Half of the increments of strings come from exactly-once sessions.
+  std::optional<crdt::OperationId> DrawId(
+      const std::vector<crdt::Operation>& operations) {
+    if (operations.size() > 1 || !crdt::AddsToString(operations[0]) ||
+        Below(2) == 0)
+      return std::nullopt;
+    const crdt::ActorId session = crdt::MakeActorId(
+        crdt::ActorKind::kSession, static_cast<uint64_t>(unique_));
+    return crdt::OperationId{{session, 1}, {}};
+  }
+
   // `then` runs once, when all results are there or the call is lost.
   void Begin(size_t node, Item& item, std::vector<Write> writes,
              const std::function<void(const OpenCall&)>& then) {
@@ -199,9 +213,10 @@ class PromiseWorkload final : public Workload {
     for (size_t i = 0; i < call->writes.size(); ++i) {
       replica::WriteRequest write{ToOperations(item.place, call->writes[i])};
       if (call->writes.size() > 1) write.pipeline = pipeline;
+      if (call->writes.size() == 1) write.id = DrawId(write.operations);
       const auto pending = std::make_shared<internal::Pending>();
       pending->operation = std::move(write);
-      if (item.is_retired) own_.Prepare(*pending);
+      if (item.is_retired) own_.Prepare(*pending, world_.now());
       Send(node, pending, [=, this, &item](Result result) {
         CheckAvailable(item, *call, call->writes[i], result);
         call->results[i] = std::move(result);
