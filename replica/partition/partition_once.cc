@@ -52,6 +52,8 @@ absl::Status AsRefusal(const absl::Status& no_room) {
 absl::Status CheckIncrements(Partition& partition,
                              absl::Span<const crdt::Operation> operations,
                              const crdt::OperationId& id) {
+  if (DOVETAIL_MUTANT("increment: one with an id is added to any text"))
+    return absl::OkStatus();
   absl::Status status =
       crdt::CheckStringAdditions(partition.rows().objects(), operations, id);
   partition.Note(status);

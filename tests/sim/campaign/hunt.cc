@@ -72,8 +72,9 @@ std::string ProfileOfHunt(const std::string& mutant,
       absl::StartsWith(mutant, "restore: "))
     return "ttls";
   if (absl::StartsWith(mutant, "digest reads: ")) return "damage";
-  for (const char* part : {"overwrite: ", "removal: ", "quorum: ", "stop: ",
-                           "own writes: ", "durability: "}) {
+  for (const char* part :
+       {"overwrite: ", "removal: ", "quorum: ", "stop: ", "own writes: ",
+        "durability: ", "increment: ", "forward: a pipeline "}) {
     if (absl::StartsWith(mutant, part)) return "promises";
   }
   if (absl::StartsWith(mutant, "json: ")) return "documents";

@@ -14,7 +14,7 @@ int64_t DrawOrdinaryFault(Plan& plan, Stream& chance, int64_t at_us) {
   const auto nodes = static_cast<uint32_t>(plan.options.nodes);
   const uint32_t node = chance.Below32(nodes);
   const int64_t lasts = chance.Between(200 * kMs, 2'500 * kMs);
-  switch (chance.Below(8)) {
+  switch (chance.Below(9)) {
     case 0:
       AddFault(plan, EventKind::kStop, node, 0, at_us, lasts, kStopAfterPeers);
       return lasts + kS;
@@ -37,6 +37,11 @@ int64_t DrawOrdinaryFault(Plan& plan, Stream& chance, int64_t at_us) {
       return lasts;
     case 5:
       AddFault(plan, EventKind::kRestartAll, 0, 0, at_us, lasts, 1000);
+      return lasts;
+    case 6:  // as when connections break with messages in flight
+      for (uint32_t each = 0; each < nodes; ++each)
+        AddFault(plan, EventKind::kFade, each, 0, at_us, lasts / 8);
+      AddFault(plan, EventKind::kBurst, 0, 0, at_us, lasts / 8, 100);
       return lasts;
     default: {
       const int64_t side = chance.Between(1, (int64_t{1} << nodes) - 2);

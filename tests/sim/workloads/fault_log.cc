@@ -25,7 +25,8 @@ void FaultLog::Look() {
     down += node.running() ? 0 : 1;
     is_cut |= PeersOf(id) + 1 < world_.size();
     if (std::max({node.paused_until_us, node.frozen_until_us,
-                  node.starved_until_us}) > world_.sim().now_us())
+                  node.starved_until_us, node.fades_until_us}) >
+        world_.sim().now_us())
       disturbed_at_ = now;
     if (std::exchange(processes_[id], world_.process(id)) == world_.process(id))
       continue;
