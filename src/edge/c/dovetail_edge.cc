@@ -156,13 +156,11 @@ const dovetail_result* dovetail_edge_unsubscribe(dovetail_edge* edge,
 
 const dovetail_result* dovetail_edge_write(dovetail_edge* edge,
                                            const dovetail_change* changes,
-                                           size_t count, bool fsync) {
+                                           size_t count, bool /*fsync*/) {
   return WithEdge(edge, [&](Edge& it, OwnedResult&) -> absl::Status {
     replica::WriteRequest request;
     DOVETAIL_RETURN_IF_ERROR(CopyAll(changes, count, request.operations));
-    CallOptions options;
-    if (fsync) options.durability = Durability::kFsync;
-    return it.Execute(std::move(request), options).status();
+    return it.Execute(std::move(request), {}).status();
   });
 }
 
