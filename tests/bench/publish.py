@@ -22,7 +22,10 @@ LOAD = "--load {bin}/region_load"
 TURNS = "--turns 5 --seconds 1"
 # Scripts are under tests/ and get --bin. {previous} has the previous release.
 SECTIONS = {
-    "defaults": ["demo/bench.py", "bench/beside.py --beside wal"],
+    "defaults": [
+        "bench/beside.py --beside wal --turns 3 --seconds 2", "demo/bench.py",
+        *(f"demo/bench.py --workload update --connections 1 --in-flight 16 "
+          f"--uniform --records {keys}" for keys in (1, 10_000))],
     "latency-under-load": [
         "bench/curve.py --seconds 4 --plot docs/latency.svg"],
     "cluster-size": ["bench/cluster_size.py"],
@@ -32,7 +35,8 @@ SECTIONS = {
         "bench/beside.py --beside {previous} --durability wal --turns 9"],
     "comparison-with-redis-and-etcd": [
         f"bench/beside.py --beside {store} {TURNS}"
-        for store in ("redis", "kvrocks", "etcd --records 2000")],
+        for store in ("redis", "kvrocks", "etcd --records 2000",
+                      "redis --durability wal", "kvrocks --durability wal")],
     "types-and-sizes": ["bench/costs.py --turns 3 --scale 0.5 workloads sets"],
     "cold-quorum-reads": ["bench/cold_quorums.py",
                           "bench/cold_quorums.py --records 600000 --turns 3"],
