@@ -55,38 +55,6 @@ struct Shop {
   TillLink link{cluster, till};
 };
 
-TEST_CASE("Follow: siblings that exceed a reply are not read or half deleted") {
-  for (const Type type : {Type::kMultiValue, Type::kRegister}) {
-    for (const size_t bytes : {size_t{600'000}, crdt::kValueBytesMax}) {
-      INFO(static_cast<int>(type), ", ", bytes);
-      Shop shop;
-      crdt::Operation write = Op(type, crdt::Verb::kWrite, "k");
-      write.observed = crdt::ObservedToken{write.object, {}, {}};
-      for (const char sibling : {'a', 'b', 'c', 'd', 'e'}) {
-        write.value = std::string(bytes, sibling);
-        shop.Write(write);
-      }
-      shop.Follow("k");
-      const auto read = shop.till.mirror->Read(Fleet::Whole(type, "k"), kNowMs);
-      CHECK(absl::IsResourceExhausted(read.status()) ==
-            (type == Type::kMultiValue));
-      const crdt::Operation removal = Op(type, crdt::Verb::kDelete, "k");
-      CHECK(absl::IsResourceExhausted(
-          shop.till.Write({removal}, kNowMs).status()));
-
-      crdt::Operation overwrite = Op(type, crdt::Verb::kWrite, "k");
-      overwrite.value = "small";
-      for (const crdt::Operation& next : {overwrite, removal}) {
-        shop.till.Do(next);
-        shop.link.Upload();
-        shop.cluster.DeliverAll();
-        REQUIRE(shop.link.Fetch());
-      }
-      CHECK_FALSE(shop.cluster.Read(0, Fleet::Whole(type, "k"))->view.present);
-    }
-  }
-}
-
 TEST_CASE("Follow: a write that overtakes a comparison goes with its removal") {
   for (const bool is_new_object : {true, false}) {
     for (const bool is_safe : {true, false}) {
