@@ -224,7 +224,7 @@ def smaller_mistakes(site):
         site.run("", "--edge e string add b n 5", "64-bit integer", 1)
     for removal in ("delete b k set", "set remove b k x", "ewflag disable b k",
                     "counter reset b k", "persist b k set"):
-        site.run("", f"--edge e {removal}", "does not subscribe")
+        site.run("", f"--edge e {removal}", "has not downloaded", 1)
     site.run("", "--edge e set read b k --json", '"held":"not held"')
     site.run("", "--edge e map b d todo:list push-back x", "field of a map", 2)
     site.run("", "edge status e", "last sync: 2")

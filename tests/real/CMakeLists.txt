@@ -211,8 +211,8 @@ if(TARGET dovetail_python AND NOT DOVETAIL_SANITIZE)
   process_test("js: a removal that cannot see its target is refused"
                blind_removal_test.py FULL --through js just_cut_off
                without_owners unsubscribed)
-  process_test("js: a power failure of a node loses no acknowledged write"
-               power_test.py FULL --through js one_node)
+  process_test("js: a power failure loses no acknowledged write"
+               power_test.py FULL --through js one_node edge)
   process_test("js: a client's writes keep their order, and it reads them"
                own_writes_test.py FULL --through js)
   process_test("js: an edge's increment of a text is refused"

@@ -41,7 +41,7 @@ class Disk:
         # With -D, the caller's child is the process itself, and not strace.
         self.inside = ("strace", "-D", "-f", "--seccomp-bpf", "-y", "-s", "0",
                        "-o", trace, "-e",
-                       f"trace=write,writev,{','.join(SYNCS)}")
+                       f"trace=write,writev,pwrite64,{','.join(SYNCS)}")
 
     def _calls(self):
         """Yields each finished call on a log: its name, path and result, and
@@ -163,7 +163,7 @@ def three_nodes(stage):
 def edge(stage):
     stage.start("a", secured=True)
     disk = Disk(os.path.join(stage.directory, "edge.trace"))
-    for kind in stage.through("exec", "python"):
+    for kind in stage.through("exec", "python", "js"):
         for row in values, delete:
             name = stage.unique("edge")
             before, writes, wanted = row(f"{{{name}}}")
