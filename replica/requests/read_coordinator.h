@@ -255,8 +255,9 @@ class ReadCoordinator final : public ShardPart {
                                       const crdt::LeafPage& page) const;
   void Finish(Jobs::iterator job);
   void FinishForRemoval(Jobs::iterator job);
-  // Whether `answer` does not count, by ForRemoval::required. Then its sender
-  // is told to sync, and another owner is asked.
+  // Whether `answer` does not count, since it lacks ForRemoval::required or the
+  // removal of an expiry time. Then its sender is told to sync, and another
+  // owner is asked.
   bool SkipIfLagging(Jobs::iterator job, NodeId from, const ReadAnswer& answer);
   // If `why` says that the target of a write is too large to read, changes
   // `job` to compare the replicas' events instead, and returns true.

@@ -8,6 +8,29 @@
 #include "replica/requests/read_coordinator.h"
 
 namespace dovetail::replica {
+namespace {
+
+// The reaper removes expiry times without any client waiting for it. Until a
+// majority knows that, such a time can still override a write's shorter TTL,
+// and the write cannot supersede what its coordinator no longer has.
+bool HasTimeRemovedHere(Partition& partition, const crdt::ObjectId& object,
+                        const LeafPage& theirs) {
+  const crdt::Path path = crdt::Path::OfExpiry();
+  const crdt::Leaf* const times = theirs.leaves.Find(path);
+  if (times == nullptr ||
+      DOVETAIL_MUTANT("overwrite: a replica with a reaped time counts"))
+    return false;
+  const absl::StatusOr<crdt::Leaf> mine =
+      partition.rows().objects().Get(object, path);
+  partition.Note(mine.status());
+  return mine.ok() &&
+         std::ranges::any_of(times->entries(), [&](const auto& time) {
+           return !mine->Contains(time.first) &&
+                  partition.applied().Covers(time.first);
+         });
+}
+
+}  // namespace
 
 bool ReadCoordinator::IsInconclusive(const Job& job) {
   const auto* const removal = std::get_if<ForRemoval>(&job.asker);
@@ -32,11 +55,17 @@ bool ReadCoordinator::SkipIfLagging(Jobs::iterator it, NodeId from,
                                     const ReadAnswer& answer) {
   Job& job = it->second;
   const auto* const removal = std::get_if<ForRemoval>(&job.asker);
-  if (removal == nullptr || removal->required == nullptr ||
-      (answer.same && !IsInconclusive(job)) ||
-      Coverage(answer.context.applied, core_.Get(job.partition).folds())
-          .Covers(*removal->required) ||
-      DOVETAIL_MUTANT("removal: a retry vouches for what only it has removed"))
+  if (removal == nullptr) return false;
+  Partition& partition = core_.Get(job.partition);
+  const bool lacks_required =
+      removal->required != nullptr && (!answer.same || IsInconclusive(job)) &&
+      !Coverage(answer.context.applied, partition.folds())
+           .Covers(*removal->required) &&
+      !DOVETAIL_MUTANT("removal: a retry vouches for what only it has removed");
+  // A fallback node would not catch up.
+  if (!lacks_required &&
+      !(core_.placement.Owns(from, job.partition) &&
+        HasTimeRemovedHere(partition, job.spec.object, answer.page)))
     return false;
   DOVETAIL_MARK("removal: a replica still has what was removed here");
   nudge_(from, job.partition);
