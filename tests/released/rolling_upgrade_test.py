@@ -7,7 +7,8 @@ Clients and edges of both releases write meanwhile, and so do Redis clients.
 Every acknowledged write must be there in the end, once, on identical replicas.
 After each restart, the edges, watches and exports of both releases must get all
 documents from old and new nodes. The cluster must enable its new feature by
-itself, and not before the last node is upgraded.
+itself, and not before the last node is upgraded. Until then a node can return
+to the old release, which the first two do.
 
 With a --release before 0.4.0, the nodes are also downgraded and upgraded again,
 `cluster upgrade finish` ends the upgrade, and no documents are read.
@@ -194,6 +195,11 @@ def upgrade(cluster, old, new, wait_for_writes):
     with (contextlib.closing(Reader(cluster, old, "old")) as old_reader,
           contextlib.closing(Reader(cluster, new, "new")) as new_reader):
         readers, keys = (old_reader, new_reader), []
+        for binaries, node in itertools.product((new, old), cluster.nodes[:2]):
+            wait_for_writes()
+            stop_node(cluster, node)
+            upgrade_test.restart(cluster, node, binaries)
+            cluster.wait_until_met()
         for node in cluster.nodes:
             wait_for_writes()
             read_documents(cluster, readers, keys)
