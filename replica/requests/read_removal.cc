@@ -14,7 +14,7 @@ namespace {
 // majority knows that, such a time can still override a write's shorter TTL,
 // and the write cannot supersede what its coordinator no longer has.
 bool HasTimeRemovedHere(Partition& partition, const crdt::ObjectId& object,
-                        const LeafPage& theirs) {
+                        const crdt::LeafPage& theirs) {
   const crdt::Path path = crdt::Path::OfExpiry();
   const crdt::Leaf* const times = theirs.leaves.Find(path);
   if (times == nullptr ||
