@@ -36,7 +36,7 @@ struct OneClient {
     reply.receipt = ReceiptOf(is_sloppy);
     reply.events = {kActor, ++events, 1};
     Result result = std::move(reply);
-    REQUIRE_FALSE(own.OnResult(write, result, {kCoordinator, 1}, now));
+    REQUIRE_FALSE(own.OnResult(write, result, 1, now));
   }
   // Returns the read as it was last sent.
   Pending Read(const std::string& key, bool is_sloppy) {
@@ -48,22 +48,22 @@ struct OneClient {
       replica::ReadReply reply;
       reply.receipt = ReceiptOf(is_sloppy);
       Result result = std::move(reply);
-      if (!own.OnResult(read, result, {kCoordinator, 1}, now)) return read;
+      if (!own.OnResult(read, result, 1, now)) return read;
     }
   }
-  void TimeOut(const std::string& key, NodeId at) {
+  void TimeOut(const std::string& key) {
     Pending read;
     read.operation = ReadCounter(key);
     own.Prepare(read, now);
     Result result = absl::DeadlineExceededError("");
-    REQUIRE_FALSE(own.OnResult(read, result, {at, 1}, now));
+    REQUIRE_FALSE(own.OnResult(read, result, 1, now));
     CHECK(absl::IsUnavailable(result.status()));
   }
-  Pending Reset(const std::string& key) const {
-    Pending reset;
-    reset.operation = ResetCounter(key);
-    own.Prepare(reset, now);
-    return reset;
+  Pending Change(const std::string& key, crdt::Verb verb) const {
+    Pending change;
+    change.operation = ChangeCounter(key, verb);
+    own.Prepare(change, now);
+    return change;
   }
   void WriteManyKeys() {
     for (size_t i = 0; i < 3 * OwnWrites::kRecentKeys; ++i)
@@ -96,12 +96,34 @@ TEST_CASE("Own writes: a read names them if it or the write was sloppy") {
 }
 
 TEST_CASE("Own writes: a write names only the sloppy ones") {
+  using enum crdt::Verb;
+  for (const crdt::Verb verb : {kAdd, kWrite, kWriteBlind, kRemove, kClear,
+                                kReset, kDelete, kPatch, kExpireIn, kPersist}) {
+    INFO(std::string(crdt::TraitsOf(verb).name));
+    const bool stores = verb == kAdd || verb == kWrite || verb == kWriteBlind;
+    for (const bool is_sloppy : {false, true}) {
+      OneClient client;
+      client.Write("k", is_sloppy);
+      CHECK(RequiresFirstWrite(client.Change("k", verb)) == is_sloppy);
+      client.now += OwnWrites::kSettleTime;
+      CHECK(RequiresFirstWrite(client.Change("k", verb)) ==
+            (is_sloppy && !stores));
+    }
+  }
+}
+
+TEST_CASE("Own writes: a removal with a full reply settles a sloppy one") {
   for (const bool is_sloppy : {false, true}) {
     OneClient client;
-    client.Write("k", is_sloppy);
-    CHECK(RequiresFirstWrite(client.Reset("k")) == is_sloppy);
+    client.Write("k", true);
+    Pending reset = client.Change("k", crdt::Verb::kReset);
+    replica::WriteReply reply;
+    reply.receipt = ReceiptOf(is_sloppy);
+    Result result = std::move(reply);
+    REQUIRE_FALSE(client.own.OnResult(reset, result, 1, client.now));
     client.now += OwnWrites::kSettleTime;
-    CHECK_FALSE(RequiresFirstWrite(client.Reset("k")));
+    CHECK(RequiresFirstWrite(client.Change("k", crdt::Verb::kReset)) ==
+          is_sloppy);
   }
 }
 
@@ -113,7 +135,7 @@ TEST_CASE("Own writes: full reads name a sloppy one only until it settles") {
     if (is_merged) client.WriteManyKeys();
     // Neither says anything about the owners.
     client.Read("k", true);
-    client.TimeOut("k", NodeId{3});
+    client.TimeOut("k");
     client.now += absl::Hours(24);
     for (int half = 0; half < 2; ++half) {
       CHECK(RequiresFirstWrite(client.Read("k", false)));
@@ -126,14 +148,6 @@ TEST_CASE("Own writes: full reads name a sloppy one only until it settles") {
     client.Write("k", true);
     CHECK(client.Read("k", false).coordinator == kCoordinator);
   }
-}
-
-TEST_CASE("Own writes: one that its coordinator has lost is given up") {
-  OneClient client;
-  client.Write("k", true);
-  client.TimeOut("k", kCoordinator);
-  client.now += OwnWrites::kSettleTime;
-  CHECK_FALSE(RequiresFirstWrite(client.Read("k", false)));
 }
 
 TEST_CASE("Own writes: they are remembered until their coordinator leaves") {

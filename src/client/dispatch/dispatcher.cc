@@ -443,8 +443,8 @@ void Dispatcher::OnAnswer(Link& link, uint64_t id,
     } else if (events_.unavailable &&
                IsUnavailableWithoutEffect(result.status())) {
       events_.unavailable(std::move(operations[i]), link.id, result.status());
-    } else if (writes_.own.OnResult(operations[i], result,
-                                    {link.id, hello_.partitions}, now)) {
+    } else if (writes_.own.OnResult(operations[i], result, hello_.partitions,
+                                    now)) {
       writes_.order.Repeat(std::move(operations[i]));
     } else {
       if (events_.result) events_.result(operations[i], result);

@@ -22,6 +22,23 @@ const crdt::ObjectId* OrdinaryTarget(const Pending& pending) {
                                               : &write.operations[0].object;
 }
 
+// Whether it only adds or overwrites values, with or without a TTL.
+bool OnlyStoresValues(const Operation& operation) {
+  const auto* const write = std::get_if<replica::WriteRequest>(&operation);
+  return write != nullptr && !crdt::SetsExpiry(write->operations[0].verb) &&
+         std::ranges::all_of(
+             write->operations,
+             [](crdt::Verb verb) {
+               return verb == crdt::Verb::kAdd || verb == crdt::Verb::kWrite ||
+                      verb == crdt::Verb::kWriteBlind || crdt::SetsExpiry(verb);
+             },
+             &crdt::Operation::verb);
+}
+
+bool IsFull(const replica::Receipt& receipt) {
+  return receipt.stand_ins.empty() && receipt.required >= 2;
+}
+
 }  // namespace
 
 void OwnWrites::Merge(Run run, Runs& runs) {
@@ -37,8 +54,8 @@ void OwnWrites::Merge(Run run, Runs& runs) {
     } else {
       run.events = std::max(run.events, same->events);
     }
-    run.writes_until = std::max(run.writes_until, same->writes_until);
-    run.reads_until = std::max(run.reads_until, same->reads_until);
+    run.written_at = std::max(run.written_at, same->written_at);
+    run.settles_at = std::max(run.settles_at, same->settles_at);
     runs.erase(same);
   }
   runs.push_back(run);
@@ -67,7 +84,7 @@ void OwnWrites::Record(const replica::WriteRequest& write,
   if (receipt.required < 2 || reply.events.count == 0 || receipt.nodes.empty())
     return;
   const Run run{reply.events, receipt.nodes.front(), !receipt.stand_ins.empty(),
-                now + kSettleTime};
+                now};
   has_sloppy_writes_ |= run.is_sloppy;
   if (recent_.size() >= kRecentKeys) {
     // any order: it decides only which coordinator is tried first
@@ -94,8 +111,7 @@ OwnWrites::Runs OwnWrites::RunsOf(const Operation& operation) const {
 
 bool OwnWrites::Require(Pending& pending, OwnWritesToken which,
                         absl::Duration now) const {
-  const bool is_read =
-      std::holds_alternative<replica::ReadRequest>(pending.operation);
+  const bool only_stores = OnlyStoresValues(pending.operation);
   const replica::PartitionId partition = KeyOf(*OrdinaryTarget(pending)).first;
   std::optional<replica::SessionToken>& session =
       std::visit([](auto& request) -> auto& { return request.session; },
@@ -103,7 +119,8 @@ bool OwnWrites::Require(Pending& pending, OwnWritesToken which,
   replica::SessionToken token{partitions_, partition, {}, {}};
   for (const Run& run : RunsOf(pending.operation)) {
     const bool is_unsettled =
-        run.is_sloppy && now < (is_read ? run.reads_until : run.writes_until);
+        run.is_sloppy &&
+        now < (only_stores ? run.written_at + kSettleTime : run.settles_at);
     // Any earlier token already lists the unsettled ones.
     if (is_unsettled != (which == OwnWritesToken::kSloppy)) continue;
     token.events.InsertRun(run.events);
@@ -121,22 +138,28 @@ bool OwnWrites::Require(Pending& pending, OwnWritesToken which,
   return true;
 }
 
-void OwnWrites::Settle(const replica::ReadRequest& read,
-                       std::optional<replica::NodeId> coordinator,
-                       absl::Duration now) {
-  const auto settle = [&](auto& table, const auto& key) {
+void OwnWrites::Settle(const Operation& operation, absl::Duration now) {
+  const crdt::EventSet& carried = std::visit(
+      [](const auto& request) -> auto& { return request.session->events; },
+      operation);
+  const auto settle_in = [&](auto& table, const auto& key) {
     const auto found = table.find(key);
     if (found == table.end()) return;
     for (Run& run : found->second) {
-      if (coordinator.value_or(run.coordinator) == run.coordinator &&
-          read.session->events.ContainsRun(run.events))
-        run.reads_until = std::min(run.reads_until, now + kSettleTime);
+      if (carried.ContainsRun(run.events))
+        run.settles_at = std::min(run.settles_at, now + kSettleTime);
     }
   };
-  const Key key = KeyOf(read.spec.object);
-  settle(oldest_, key.first);
-  settle(older_, key);
-  settle(recent_, key);
+  const auto settle = [&](const crdt::ObjectId& object) {
+    const Key key = KeyOf(object);
+    settle_in(oldest_, key.first);
+    settle_in(older_, key);
+    settle_in(recent_, key);
+  };
+  if (const auto* read = std::get_if<replica::ReadRequest>(&operation))
+    return settle(read->spec.object);
+  for (const auto& one : std::get<replica::WriteRequest>(operation).operations)
+    settle(one.object);
 }
 
 void OwnWrites::Prepare(Pending& pending, absl::Duration now) const {
@@ -144,25 +167,23 @@ void OwnWrites::Prepare(Pending& pending, absl::Duration now) const {
     Require(pending, OwnWritesToken::kSloppy, now);
 }
 
-bool OwnWrites::OnResult(Pending& pending, Result& result, const Source& source,
+bool OwnWrites::OnResult(Pending& pending, Result& result, uint32_t partitions,
                          absl::Duration now) {
-  if (partitions_ == 0) partitions_ = source.partitions;
+  if (partitions_ == 0) partitions_ = partitions;
   if (partitions_ == 0) return false;
   const bool has_token = pending.own_writes != OwnWritesToken::kNone;
-  const auto* const read =
-      std::get_if<replica::ReadRequest>(&pending.operation);
-  if (has_token && read != nullptr &&
+  const auto* const write =
+      std::get_if<replica::WriteRequest>(&pending.operation);
+  if (has_token && write == nullptr &&
       absl::IsDeadlineExceeded(result.status())) {
-    Settle(*read, source.node, now);
     result = absl::UnavailableError(
         absl::StrCat("no node that could be reached in time has this client's "
                      "earlier writes to the key: ",
                      result.status().message()));
   }
   if (!result.ok()) return false;
-  const auto* const write =
-      std::get_if<replica::WriteRequest>(&pending.operation);
   if (auto* written = std::get_if<replica::WriteReply>(&*result)) {
+    if (has_token && IsFull(written->receipt)) Settle(pending.operation, now);
     if (write != nullptr) Record(*write, *written, now);
     if (has_token && !pending.had_session) written->session.reset();
     return false;
@@ -172,9 +193,7 @@ bool OwnWrites::OnResult(Pending& pending, Result& result, const Source& source,
       pending.own_writes != OwnWritesToken::kAll &&
       Require(pending, OwnWritesToken::kAll, now))
     return true;
-  if (has_token && read != nullptr && reply.receipt.stand_ins.empty() &&
-      reply.receipt.required >= 2)
-    Settle(*read, std::nullopt, now);
+  if (has_token && IsFull(reply.receipt)) Settle(pending.operation, now);
   if (has_token && !pending.had_session) reply.session.reset();
   return false;
 }

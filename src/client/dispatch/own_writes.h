@@ -10,9 +10,10 @@
 // other side of a network partition a delete would miss them. It does not carry
 // the others, since it could then not be written to fallback nodes.
 //
-// A sloppy write must not burden its key for ever. Writes carry it only for
-// kSettleTime. Reads carry it until kSettleTime after a full reply has shown
-// that an owner has it, or its coordinator has been unable to show it.
+// A sloppy write must not burden its key for ever. It has settled kSettleTime
+// after a full reply has shown that an owner has it. Requests that only store
+// values stop carrying it kSettleTime after its own reply, since they must stay
+// available. A timeout settles nothing: it looks like a network partition.
 //
 // The keys that were written longest ago are merged into one entry for each
 // partition, so that the memory is bounded and the guarantee is not.
@@ -22,7 +23,6 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
-#include <optional>
 #include <utility>
 
 #include "absl/container/flat_hash_map.h"
@@ -43,16 +43,12 @@ class OwnWrites {
   // Far more than owners that are in contact take to exchange an event.
   static constexpr absl::Duration kSettleTime = absl::Minutes(10);
 
-  struct Source {
-    replica::NodeId node{};   // that has given a result
-    uint32_t partitions = 0;  // of its cluster
-  };
-
   // Sets the token of an operation, and the node that it should go to. Call it
   // again before each send, since earlier writes may have been answered.
   void Prepare(Pending& pending, absl::Duration now) const;
   // Returns true if `pending`, a read, has been changed and must be sent again.
-  bool OnResult(Pending& pending, Result& result, const Source& source,
+  // `partitions` is that of the cluster that has answered.
+  bool OnResult(Pending& pending, Result& result, uint32_t partitions,
                 absl::Duration now);
   // Drops the writes of nodes that have left, which may never be seen again.
   void KeepCoordinators(absl::FunctionRef<bool(replica::NodeId)> is_member);
@@ -63,9 +59,8 @@ class OwnWrites {
     crdt::DotRun events;
     replica::NodeId coordinator{};
     bool is_sloppy = false;
-    // Of a sloppy one: until when writes and reads carry it.
-    absl::Duration writes_until = absl::InfiniteDuration();
-    absl::Duration reads_until = absl::InfiniteDuration();
+    absl::Duration written_at;
+    absl::Duration settles_at = absl::InfiniteDuration();
   };
   using Runs = absl::InlinedVector<Run, 1>;  // the latest last
   using Key = std::pair<replica::PartitionId, size_t>;
@@ -80,10 +75,8 @@ class OwnWrites {
   // Returns false if there are no such writes.
   bool Require(Pending& pending, OwnWritesToken which,
                absl::Duration now) const;
-  // Starts the kSettleTime of the sloppy writes that `read` has carried; with
-  // a `coordinator`, only of that node's.
-  void Settle(const replica::ReadRequest& read,
-              std::optional<replica::NodeId> coordinator, absl::Duration now);
+  // Starts the kSettleTime of the sloppy writes that `operation` has carried.
+  void Settle(const Operation& operation, absl::Duration now);
 
   uint32_t partitions_ = 0;
   bool has_sloppy_writes_ = false;

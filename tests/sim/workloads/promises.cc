@@ -136,10 +136,8 @@ class PromiseWorkload final : public Workload {
             result = std::get<replica::ReadReply>(*std::move(reply.body));
           }
           faults_.Look();
-          if (!own_.OnResult(
-                  *pending, result,
-                  {static_cast<replica::NodeId>(node), world_.partitions()},
-                  world_.now()))
+          if (!own_.OnResult(*pending, result, world_.partitions(),
+                             world_.now()))
             return done(std::move(result));
           world_.After(absl::ZeroDuration(), [=, this] {
             if (world_.runs(node)) Send(node, pending, done);
