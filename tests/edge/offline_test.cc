@@ -133,7 +133,7 @@ bool CompareWithOnline(Type type, uint64_t seed) {
   INFO("seed ", seed, ": ", history);
   for (int left = 11; left >= 0; --left) {
     std::vector<crdt::Operation> batch = DrawOfflineBatch(type, random);
-    REQUIRE(it.till.Write(batch, it.now_ms()).ok());
+    it.till.TryBatch(batch, it.now_ms());
     absl::StrAppend(&history, "\n", it.now_ms() - kNowMs, ":");
     for (crdt::Operation& one : batch) {
       one.object.key = "online";

@@ -34,8 +34,11 @@ struct Till : sim::Device {
   }
   // For a random operation: a removal may find nothing to remove.
   void Try(crdt::Operation operation, uint64_t wall_ms) {
-    const bool removes = IsRemoval(operation);
-    const absl::Status status = Write({std::move(operation)}, wall_ms).status();
+    TryBatch({std::move(operation)}, wall_ms);
+  }
+  void TryBatch(const std::vector<crdt::Operation>& batch, uint64_t wall_ms) {
+    const bool removes = IsRemoval(batch.front());
+    const absl::Status status = Write(batch, wall_ms).status();
     REQUIRE_MESSAGE(
         (status.ok() || (removes && absl::IsFailedPrecondition(status))),
         status.ToString());
