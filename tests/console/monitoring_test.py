@@ -40,6 +40,16 @@ THRESHOLDS = [
     (['autopilot_waiting{reason="transfers"}'], [1], ""),
     (['autopilot_waiting{reason="stalled"}'], [1], "AutopilotBlocked"),
     (['autopilot_waiting{reason="lost_replicas"}'], [1], "AutopilotBlocked")]
+# The backup script exports it, not the nodes.
+OFF_SITE = "dovetail_offsite_backup_timestamp_seconds"
+CREATED = 'kube_cronjob_created{cronjob="dovetail-backup"}'
+SUCCEEDED = CREATED.replace("created", "status_last_successful_time")
+# The ages of timestamps, and whether an alert fires.
+OFF_SITE_AGES = [
+    ({}, False), ({OFF_SITE: HOUR}, False), ({OFF_SITE: 5 * HOUR}, True),
+    ({CREATED: HOUR}, False), ({CREATED: 5 * HOUR}, True),
+    ({CREATED: 5 * HOUR, SUCCEEDED: HOUR}, False),
+    ({CREATED: 5 * HOUR, SUCCEEDED: 5 * HOUR}, True)]
 
 
 class Thresholds(unittest.TestCase):
@@ -55,6 +65,23 @@ class Thresholds(unittest.TestCase):
                 "exp_samples": [{"labels": f'{{alertname="Dovetail{it}"}}',
                                  "value": 1} for it in alerts.split()]}],
         } for names, values, alerts in THRESHOLDS]
+        self.run_rules(tests)
+
+    def test_off_site_backups_that_have_stopped_are_noticed(self):
+        # The clock of promtool starts at 0.
+        now = 5 * HOUR
+        self.run_rules([{
+            "name": str(ages), "interval": "1m",
+            "input_series": [{"series": series, "values": f"{now - age}+0x300"}
+                             for series, age in ages.items()],
+            "promql_expr_test": [{
+                "expr": 'count(ALERTS{alertstate="firing"})',
+                "eval_time": f"{now}s",
+                "exp_samples": [{"labels": "{}", "value": 1}] * fires}],
+        } for ages, fires in OFF_SITE_AGES])
+
+    @staticmethod
+    def run_rules(tests):
         with tempfile.NamedTemporaryFile("w") as file:
             json.dump({"rule_files": [str(FILES / "alerts.yml")],
                        "tests": tests}, file)
@@ -131,7 +158,8 @@ class Monitoring(ConsoleCase):
             self.assertEqual(rule["health"], "ok", rule)
             for selector in re.findall(r"dovetail_\w+(?:\{.*?\})?",
                                        rule["query"]):
-                self.assertTrue(self.values(selector), selector)
+                self.assertTrue(selector == OFF_SITE or self.values(selector),
+                                selector)
 
     def test_rules_and_dashboard(self):
         harness.wait_until(lambda: "BackupOverdue" in self.alerts(), "an alert")

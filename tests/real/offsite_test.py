@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """The CronJob's backups in S3 are encrypted, and enough after a total loss.
+An interrupted run does not stop later ones.
 
   python3 tests/real/offsite_test.py --bin build/dev/bin
 
@@ -10,9 +11,11 @@ loopback, which `npm ci` in tests/js installs.
 import os
 import pathlib
 import shutil
+import signal
 import socket
 import subprocess
 import sys
+import time
 
 import bulk
 import by_hand
@@ -112,17 +115,79 @@ def total_loss(site):
     bulk.require_same(bulk.restored(site, "recovered"), wanted, "restored")
 
 
-def relative_paths(site):
+def local_job(site):
+    """With a restic repository in the directory `restic`."""
     site.found("a")
     pathlib.Path("password").write_text("secret")
     job = Job(site, {"RESTIC_REPOSITORY": "restic",
                      "RESTIC_PASSWORD_FILE": "password"})
     del job.environment["DOVETAIL_IDENTITY"]
     job.run("restic", "init")
+    return job
+
+
+def relative_paths(site):
+    job = local_job(site)
     job.run()
     job.run("restic", "restore", "latest", "--target", "recovered")
     site.run("", "backup verify recovered", ": good")
 
 
+def pause_with_lock(site, job, *arguments):
+    """Returns a stopped restic that holds its lock."""
+    process = site.processes["restic"] = subprocess.Popen(
+        ["restic", "--quiet", *arguments], env=job.environment,
+        stdin=subprocess.PIPE, stdout=subprocess.DEVNULL)
+    # It holds a lock for at least 200 ms. A temporary file has a longer name.
+    while not any(len(it) == 64 for it in os.listdir("restic/locks")):
+        harness.require(process.poll() is None, "restic took no lock")
+        time.sleep(0.005)
+    process.send_signal(signal.SIGSTOP)
+    return process
+
+
+def interrupted(site):
+    job = local_job(site)
+    for arguments in (["prune"], ["backup", "--stdin"]):
+        killed = pause_with_lock(site, job, *arguments)
+        killed.kill()
+        killed.wait()
+        job.run()
+
+    # For 30 minutes, the lock of an evicted pod looks like this one.
+    holder = pause_with_lock(site, job, "prune")
+    run = site.processes["job"] = subprocess.Popen(
+        job.command, env=job.environment, stdout=subprocess.DEVNULL,
+        stderr=subprocess.PIPE, text=True)
+    harness.require(any("waiting for the lock" in line for line in run.stderr),
+                    "the script did not wait for the lock")
+    holder.kill()
+    holder.wait()
+    _, errors = run.communicate()
+    harness.require(run.returncode == 0, errors)
+
+
+def metrics(site):
+    job = local_job(site)
+    job.environment["METRICS_FILE"] = "offsite.prom"
+    began = int(time.time())
+    job.run()
+    written = pathlib.Path("offsite.prom").read_text()
+    name, seconds = written.split()
+    rules = (ROOT / "src/package/monitoring/alerts.yml").read_text()
+    harness.require(name in rules and began <= int(seconds) <= time.time(),
+                    written)
+    # The upload fails after the cluster has counted the backup as made.
+    failing = pathlib.Path("failing/restic").absolute()
+    failing.parent.mkdir()
+    failing.write_text('#!/bin/sh\n[ "$1" != backup ]\n')
+    failing.chmod(0o755)
+    job.environment["PATH"] = f"{failing.parent}:{job.environment['PATH']}"
+    job.run(succeeds=False)
+    harness.require(pathlib.Path("offsite.prom").read_text() == written,
+                    "a failed run counts as a success")
+
+
 if __name__ == "__main__":
-    sys.exit(by_hand.main(__doc__, total_loss, relative_paths))
+    sys.exit(by_hand.main(__doc__, total_loss, relative_paths, interrupted,
+                          metrics))

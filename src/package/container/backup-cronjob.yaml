@@ -21,6 +21,9 @@ spec:
   jobTemplate:
     spec:
       backoffLimit: 2
+      # A job that hangs or stays pending would suppress all later ones. The next
+      # job keeps the files that this one has copied.
+      activeDeadlineSeconds: 10800
       template:
         metadata:
           # Not the nodes' label, which their Services and budget select.
@@ -47,6 +50,9 @@ spec:
                 - {name: RESTIC_CACHE_DIR, value: /backup/cache}
               envFrom:
                 - secretRef: {name: dovetail-restic}
+              resources:
+                # Pods that exceed their request are the first to be evicted.
+                requests: {cpu: 250m, memory: 512Mi}
               securityContext:
                 allowPrivilegeEscalation: false
                 readOnlyRootFilesystem: true

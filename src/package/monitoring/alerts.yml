@@ -170,6 +170,18 @@ groups:
     annotations:
       summary: "{{ $labels.instance }} has no recent backup"
       description: Run `dovetail backup create` at least once a day.
+  # For hourly runs of backup_offsite.sh: with METRICS_FILE on a host, or as the
+  # CronJob with kube-state-metrics. A CronJob may never have succeeded.
+  - alert: DovetailOffsiteBackupOverdue
+    expr: |
+      time() - (
+        dovetail_offsite_backup_timestamp_seconds
+        or kube_cronjob_status_last_successful_time{cronjob="dovetail-backup"}
+        or kube_cronjob_created{cronjob="dovetail-backup"}) > 4 * 3600
+    labels: {severity: critical}
+    annotations:
+      summary: "No off-site backup has succeeded for four hours"
+      description: Read the output of the last run of backup_offsite.sh.
   - alert: DovetailAutopilotBlocked
     expr: dovetail_autopilot_waiting{reason!~"steady|down|transfers|hold"} == 1
     for: 15m
