@@ -139,9 +139,9 @@ def pause_with_lock(site, job, *arguments):
         ["restic", "--quiet", *arguments], env=job.environment,
         stdin=subprocess.PIPE, stdout=subprocess.DEVNULL)
     # It holds a lock for at least 200 ms. A temporary file has a longer name.
-    while not any(len(it) == 64 for it in os.listdir("restic/locks")):
-        harness.require(process.poll() is None, "restic took no lock")
-        time.sleep(0.005)
+    harness.wait_until(
+        lambda: any(len(it) == 64 for it in os.listdir("restic/locks")),
+        "restic to take its lock")
     process.send_signal(signal.SIGSTOP)
     return process
 
