@@ -91,6 +91,10 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL GNU AND CMAKE_BUILD_TYPE STREQUAL Release)
   set(is_hot "$<IN_LIST:$<TARGET_PROPERTY:NAME>,${hot}>")
   target_compile_options(dovetail_flags INTERFACE
     "$<${is_hot}:--param=inline-unit-growth=150;-fno-plt>")
+  # BOLT splits functions itself (src/package/optimize_node.sh).
+  if(CMAKE_SYSTEM_PROCESSOR STREQUAL x86_64)
+    add_compile_options(-fno-reorder-blocks-and-partition)
+  endif()
 endif()
 
 # Hardening, of generated code too (tests/security/hardening_test.py). A program

@@ -62,6 +62,9 @@ inline constexpr size_t kJsonBytesMax = 1 << 20;
 inline constexpr size_t kJsonBytesPerEntry = 8;
 inline constexpr size_t kJsonEntriesMax = 32'768;
 inline constexpr size_t kJsonDepthMax = 100;
+// In a request. An atomic array can have a value for each two bytes.
+inline constexpr size_t kJsonValuesMax =
+    kJsonBytesMax / 2 + 2 * kJsonEntriesMax;
 inline constexpr size_t kJsonStepsMax = 1'000;
 // Other steps cost only as much as they write or remove.
 inline constexpr size_t kJsonEntriesPassedMax = 4 * kJsonEntriesMax;

@@ -65,6 +65,10 @@ absl::StatusOr<MutationOutcome> DeltaBuilder::Add(const Operation& operation,
                                                   const Path& resume_after) {
   DOVETAIL_RETURN_IF_ERROR(Validate(operation));
   operation_ = &operation;
+  if (!done_ahead_.empty()) {
+    ++operations_;
+    return MutationOutcome{.not_observed = !PopDoneAhead()};
+  }
   DOVETAIL_RETURN_IF_ERROR(CheckTokenDots());
   if (effort_ == Effort::kLimited && passed_ > kDotsPassedPerBatchMax) {
     return absl::ResourceExhaustedError(absl::StrCat(
@@ -81,7 +85,7 @@ absl::StatusOr<MutationOutcome> DeltaBuilder::Add(const Operation& operation,
       MutatorOf(operation.target_type(), operation.verb)(
           *this, Path::OfFields(operation.fields), resume_after));
   if (emitted_ && next_ == first_of_operation) Mint();
-  outcome.not_observed = !emitted_;
+  outcome.not_observed = !(done_ahead_.empty() ? emitted_ : PopDoneAhead());
   more_ = more_ || outcome.more;
   if (more_ && operations_ > 1) {
     return absl::ResourceExhaustedError(absl::StrCat(
@@ -94,6 +98,21 @@ absl::StatusOr<MutationOutcome> DeltaBuilder::Add(const Operation& operation,
                      kDeltaBytesMax, " (kDeltaBytesMax)"));
   }
   return outcome;
+}
+
+absl::Span<const Operation> DeltaBuilder::following() const {
+  const auto is_this = [this](const Operation& it) {
+    return &it == operation_;
+  };
+  const auto* const at = std::ranges::find_if(batch_, is_this);
+  if (at == batch_.end()) return {};
+  return batch_.subspan(static_cast<size_t>(at - batch_.begin()) + 1);
+}
+
+bool DeltaBuilder::PopDoneAhead() {
+  const bool changed = done_ahead_.back();
+  done_ahead_.pop_back();
+  return changed;
 }
 
 // Nobody can have read what this replica has not minted yet; superseding it

@@ -9,6 +9,7 @@
 #define DOVETAIL_CRDT_MUTATE_H_
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <optional>
 #include <utility>
@@ -17,6 +18,7 @@
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "absl/types/span.h"
 #include "crdt/delta.h"
 #include "crdt/hlc.h"
 #include "crdt/operation.h"
@@ -24,6 +26,8 @@
 #include "crdt/token.h"
 
 namespace dovetail::crdt {
+
+struct SchemaRule;
 
 // The effect of one operation, beside its part of the delta.
 struct MutationOutcome {
@@ -33,7 +37,7 @@ struct MutationOutcome {
   // A clear or delete stopped after kDotsPerClearDelta dots; the caller
   // applies this delta and runs the operation again from `resume_after`.
   bool more = false;
-  Path resume_after;
+  Path resume_after = {};
 };
 
 // What a replica knows of the writers of counters' entries (counter.h). By
@@ -59,8 +63,7 @@ struct EntryWriters {
   }
 };
 
-// Whether a batch is held to kDotsPassedPerBatchMax. The first release had no
-// such limit, so it is for clients that it did not have either.
+// Whether a batch is held to kDotsPassedPerBatchMax, as on a node it must be.
 enum class Effort : uint8_t { kAny, kLimited };
 
 class DeltaBuilder {
@@ -73,6 +76,13 @@ class DeltaBuilder {
                const EntryWriters& writers = {});
 
   void set_effort(Effort effort) { effort_ = effort; }
+  // The operations that Add() will get, in this order. A mutator can then do
+  // the work of several at once.
+  void set_batch(absl::Span<const Operation> batch) { batch_ = batch; }
+  // Returns the schema of a document, or null. Values become atomic where it
+  // demands that, so it is not for the deltas of a client's session.
+  using FindSchema = std::function<const SchemaRule*(const ObjectId&)>;
+  void set_schemas(FindSchema find) { find_schema_ = std::move(find); }
 
   // Adds `operation`, starting after `resume_after` if it is a clear or delete
   // that goes on. Validates first; on any error the builder must be dropped
@@ -130,6 +140,16 @@ class DeltaBuilder {
   bool Owns(Dot entry) const { return writers_.Owns(entry, next_); }
   bool MayRetire(Dot entry) const { return writers_.MayRetire(entry, next_); }
   const Operation& operation() const { return *operation_; }
+  const SchemaRule* schema() const {
+    return find_schema_ ? find_schema_(operation_->object) : nullptr;
+  }
+  // The operations after this one, if set_batch() has named them.
+  absl::Span<const Operation> following() const;
+  // This operation has also done the work of the next ones. `changed` says for
+  // it and for each of those whether it has had an effect.
+  void TakeFollowing(const std::vector<bool>& changed) {
+    done_ahead_.assign(changed.rbegin(), changed.rend());
+  }
   // Records that `path` becomes `store`, superseding `superseded`. An
   // operation that only emits removals needs no Mint(): Add() mints its event.
   void Emit(const Path& path, Leaf store, std::vector<Dot> superseded);
@@ -142,6 +162,7 @@ class DeltaBuilder {
   };
 
   absl::Status CheckTokenDots() const;
+  bool PopDoneAhead();
   // Visits the leaves that are there, as the operations before left them.
   absl::Status ScanAll(const Path& prefix, const Path& after,
                        absl::FunctionRef<bool(const Path&, const Leaf&)> visit);
@@ -176,6 +197,9 @@ class DeltaBuilder {
   std::map<LeafKey, Pending> pending_;
   std::optional<Path> observed_until_;
   std::vector<Dot> edits_;
+  absl::Span<const Operation> batch_;
+  std::vector<bool> done_ahead_;  // the last one is the next
+  FindSchema find_schema_;
 };
 
 }  // namespace dovetail::crdt

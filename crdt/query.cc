@@ -89,13 +89,17 @@ Field TakeField(absl::string_view& rest) {
 
 absl::Status Oversize(const ReadSpec& spec, const PageUnit& unit) {
   const bool shown = unit.bytes > kReplyBytesMax;
+  const bool has_parts = HasFields(PlaceType(spec));
+  const std::string place = DebugString(spec.object.type, unit.end);
   absl::Status status = absl::ResourceExhaustedError(absl::StrCat(
-      ToString(spec.object), ": reading \"",
-      DebugString(spec.object.type, unit.end), "\" takes more than ",
-      shown ? kReplyBytesMax : kLeafBytesMax, " bytes (",
-      shown ? "kReplyBytesMax" : "kLeafBytesMax",
-      "); read its parts in pages"));
-  if (!HasFields(PlaceType(spec))) return status;
+      ToString(spec.object), ": reading ",
+      place.empty() ? "it" : absl::StrCat("\"", place, "\""),
+      " takes more than ", shown ? kReplyBytesMax : kLeafBytesMax, " bytes (",
+      shown ? "kReplyBytesMax" : "kLeafBytesMax", "); ",
+      has_parts ? "read its parts in pages"
+                : "its concurrent values are too large together, so overwrite "
+                  "or delete it"));
+  if (!has_parts) return status;
   absl::string_view rest = unit.end.bytes();
   rest.remove_prefix(Path::OfFields(spec.fields).bytes().size());
   return WithOversizeField(std::move(status), TakeField(rest));

@@ -78,7 +78,7 @@ endif()
 
 # --- Listeners, which `dovetail console` also uses ---------------------------
 add_library(dovetail_http STATIC
-  io/entrance.cc io/http_server.cc io/http_session.cc)
+  io/entrance.cc io/http_server.cc io/http_session.cc io/local_accounts.cc)
 target_link_libraries(dovetail_http PUBLIC dovetail_transport PRIVATE dovetail_flags)
 
 # --- Peer schema -------------------------------------------------------------
@@ -157,6 +157,7 @@ add_library(dovetail_net STATIC
   rpc/client_calls.cc
   rpc/client_connection.cc
   rpc/edge_registry.cc
+  rpc/execute_call.cc
   rpc/follow_calls.cc
   rpc/follow_service.cc
   rpc/local_client.cc

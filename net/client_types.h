@@ -66,6 +66,8 @@ struct Hello {
   std::optional<EdgeInfo> edge = std::nullopt;  // if asked for
   uint64_t own_time_ms = 0;   // by its own clock; 0: an older node
   bool orders_writes = true;  // of one call to one key; false: an older node
+  // ClusterOrigin::History. Empty until the first members have met.
+  replica::OriginIds origin = {};
 };
 
 struct MemberStatus {
@@ -169,6 +171,7 @@ struct ClusterView {
   // The clusters whose backups are being restored. Only for callers who may
   // inspect.
   std::vector<std::string> restoring = {};
+  std::vector<std::string> rule_faults = {};  // as of replica::FaultsOfRules
   friend bool operator==(const ClusterView&, const ClusterView&) = default;
 };
 

@@ -88,7 +88,8 @@ struct HealthReport {
   std::map<replica::NodeId, uint64_t> lagging;
   std::optional<SafetyReport> safety = std::nullopt;
   std::optional<TokenKeysReport> token_keys = std::nullopt;  // with a web port
-  bool restoring = false;  // it knows of an unfinished restore
+  bool restoring = false;         // it knows of an unfinished restore
+  std::string schema_fault = {};  // why it cannot enforce one of the schemas
 
   bool disk_full() const {
     return disk_bytes > 0 && disk_free_bytes < disk_reserve_bytes;

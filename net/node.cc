@@ -45,7 +45,7 @@ class Node::Impl : public std::enable_shared_from_this<Node::Impl> {
         config_(std::move(config)),
         self_(replica::NodeIdOf(config_.cluster, config_.name)),
         hooks_(std::move(hooks)),
-        rights_(config_.trust),
+        rights_(loop, config_.trust),
         started_(std::chrono::steady_clock::now()) {}
 
   absl::Status Start(replica::Storage& storage);

@@ -2,6 +2,7 @@
 # ring and who owns what. Everything that a client program compiles of replica/.
 add_library(dovetail_replica_common STATIC
   ${edge_core_requests}
+  access/rule_checks.cc
   cluster/autopilot_config.cc
   cluster/bucket_table.cc
   cluster/cluster_config.cc
@@ -79,6 +80,7 @@ set(only_for_nodes
   conditions/conditional_writes.cc
   conditions/intent.cc
   conditions/intent_lane.cc
+  conditions/member_guard.cc
   measure/peer_clocks.cc
   measure/request_stats.cc
   measure/request_window.cc
@@ -133,6 +135,7 @@ set(only_for_nodes
   repair/roll_caller.cc
   repair/row_slices.cc
   repair/scrub.cc
+  repair/scrub_pace.cc
   repair/scrub_reader.cc
   repair/source_choice.cc
   repair/remote_summaries.cc
@@ -194,9 +197,10 @@ set(only_for_nodes
   store/bucket_size.cc
 )
 if(NOT DOVETAIL_LIBRARIES_ONLY)
-  target_sources(dovetail_replica PRIVATE ${only_for_nodes} schema/schema_patterns.cc)
-  # A batch of its own, so that the edge's libraries do not need RE2.
-  set_source_files_properties(schema/schema_patterns.cc PROPERTIES
+  set(with_re2 schema/pattern_syntax.cc schema/schema_patterns.cc)
+  target_sources(dovetail_replica PRIVATE ${only_for_nodes} ${with_re2})
+  # In no batch, so that the edge's libraries do not need RE2.
+  set_source_files_properties(${with_re2} PROPERTIES
     SKIP_UNITY_BUILD_INCLUSION ON)
   find_package(PkgConfig REQUIRED)
   pkg_check_modules(RE2 REQUIRED re2)

@@ -167,10 +167,11 @@ struct ShardOptions {
   int transfer_yield_factor = 2;
   uint64_t transfer_bytes_per_second_min = 256 << 10;
 
-  // Rows that the scrub compares with the digest in a maintenance round (one a
-  // second) of a shard. 1,000: all of 25 million rows in 7 hours on a node of
-  // 1 shard at 0.1% of a core.
+  // The most that the scrub reads in a maintenance round (one a second) beyond
+  // what scrub_period requires: rows of a shard, and bytes of the node, for the
+  // rows and again for the index. 64 KiB: under 1% of a core.
   uint64_t scrub_rows_per_round = 1000;
+  uint64_t scrub_bytes_per_round = 64 << 10;
   // Rows that are read in one turn where somebody waits until all of a
   // partition has been looked at (scrub.h), and when the next turn does so.
   // 1,000 and 20 ms: 2 ms each, 50,000 rows a second, about what filling it

@@ -141,6 +141,9 @@ struct Observation {
   std::vector<NodeId> stand_ins = {};  // that answered its read
 };
 
+// The rwsets of which at least one must contain the subject of a write.
+using MemberGuard = std::vector<crdt::ObjectId>;
+
 // One operation, or several as one atomic batch on one partition.
 struct WriteRequest {
   std::vector<crdt::Operation> operations;
@@ -163,6 +166,15 @@ struct WriteRequest {
   // If its call has another write to one of its keys, the number that the host
   // gave that call. Such writes take effect in order. Clients cannot send one.
   uint64_t pipeline = 0;
+  // The gate sets them if a membership admits a write that changes who has
+  // access (conditions/member_guard.h). Clients cannot send any.
+  std::vector<MemberGuard> guards = {};
+
+  // Whether the partition's leaseholder must decide on it.
+  bool IsConditional() const {
+    return !guards.empty() || std::ranges::any_of(operations, crdt::IsCondition,
+                                                  &crdt::Operation::verb);
+  }
 };
 
 struct ReadRequest {

@@ -83,11 +83,24 @@ uint32_t JsonEditor::TakeEntries() {
 absl::StatusOr<uint32_t> JsonEditor::AddValue(const JsonValue& value,
                                               absl::Span<const Dot> parents,
                                               absl::string_view name,
-                                              Merging merging) {
-  DOVETAIL_RETURN_IF_ERROR(
-      added_.AddValue(value, parents, name,
-                      merging == Merging::kMerges ? &positions_ : nullptr));
+                                              Merging merging,
+                                              const SchemaRule* rule) {
+  DOVETAIL_RETURN_IF_ERROR(added_.AddValue(
+      value, parents, name, merging == Merging::kMerges ? &positions_ : nullptr,
+      rule));
   return TakeEntries();
+}
+
+const SchemaRule* JsonEditor::RuleWithin(const Place& container,
+                                         absl::string_view name) const {
+  if (schema_ == nullptr) return nullptr;
+  const SchemaRule& rule =
+      container.above == nullptr
+          ? *schema_
+          : *RuleWithin(*container.above, container.node->name);
+  return tree_.KindOf(*container.node) == JsonKind::kArray
+             ? &rule.OfItems()
+             : &rule.OfMember(name);
 }
 
 absl::Status JsonEditor::Record(Change::Op op, uint32_t entry, Place& target,
@@ -120,7 +133,7 @@ absl::Status JsonEditor::SetRoot(const JsonValue& value, Merging merging) {
   DOVETAIL_RETURN_IF_ERROR(CheckIsDocument(value));
   if (tree_.root() != nullptr) Replace(tree_.root()->siblings);
   DOVETAIL_ASSIGN_OR_RETURN(const uint32_t root,
-                            AddValue(value, {}, "", merging));
+                            AddValue(value, {}, "", merging, schema_));
   tree_.set_root(tree_.NewNode({root}));
   return absl::OkStatus();
 }
@@ -146,7 +159,7 @@ absl::Status JsonEditor::SetMember(Place& object, absl::string_view name,
       const uint32_t entry,
       AddValue(value,
                old == nullptr ? OldestOf(object) : Replace(old->siblings), name,
-               merging));
+               merging, RuleWithin(object, name)));
   return PutMember(object, entry);
 }
 
@@ -162,9 +175,9 @@ absl::Status JsonEditor::SetElement(Place& array, size_t index,
                                     const JsonValue& value, Merging merging) {
   DOVETAIL_RETURN_IF_ERROR(CheckDepth(array, value));
   Node*& element = tree_.Children(*array.node)[index];
-  DOVETAIL_ASSIGN_OR_RETURN(
-      const uint32_t entry,
-      AddValue(value, Replace(element->siblings), "", merging));
+  DOVETAIL_ASSIGN_OR_RETURN(const uint32_t entry,
+                            AddValue(value, Replace(element->siblings), "",
+                                     merging, RuleWithin(array, "")));
   const Node& old = *std::exchange(element, tree_.NewNode({entry}));
   element->name = old.name;
   element->elements = old.elements;
@@ -215,7 +228,8 @@ absl::Status JsonEditor::PutElement(Place& array, size_t index,
   DOVETAIL_RETURN_IF_ERROR(CheckDepth(array, value));
   DOVETAIL_RETURN_IF_ERROR(
       added_.AddElement(value, OldestOf(array).front(), position,
-                        merging == Merging::kMerges ? &positions_ : nullptr));
+                        merging == Merging::kMerges ? &positions_ : nullptr,
+                        RuleWithin(array, "")));
   const uint32_t entry = TakeEntries();
   std::vector<Node*>& all = array.node->children;
   all.insert(IteratorAt(all, index), tree_.NewElement({entry}));

@@ -46,9 +46,14 @@ class JsonEditor {
   // `leaf` and `continues` must outlive it.
   JsonEditor(const Leaf& leaf, PositionSeed seed, ContinuesIncrement continues);
 
+  // New values become atomic where this schema demands it. It may be null.
+  void set_schema(const SchemaRule* root) { schema_ = root; }
+
   JsonTree& tree() { return tree_; }
   // Entries that steps have passed over without changing them.
   size_t work() const { return tree_.increments_passed() + purged_; }
+  // It grows with every step that has an effect.
+  size_t changes() const { return tree_.size() + edit_.superseded.size(); }
 
   absl::Status SetRoot(const JsonValue& value, Merging merging);
   absl::Status SetMember(Place& object, absl::string_view name,
@@ -87,7 +92,11 @@ class JsonEditor {
   absl::Status CheckDepth(const Place& container, const JsonValue& value) const;
   absl::StatusOr<uint32_t> AddValue(const JsonValue& value,
                                     absl::Span<const Dot> parents,
-                                    absl::string_view name, Merging merging);
+                                    absl::string_view name, Merging merging,
+                                    const SchemaRule* rule);
+  // For that member of an object, or for the elements of an array.
+  const SchemaRule* RuleWithin(const Place& container,
+                               absl::string_view name) const;
   // Puts the flattener's new entries into the tree; returns the first one.
   uint32_t TakeEntries();
   absl::Status PutMember(Place& object, uint32_t entry);
@@ -106,6 +115,7 @@ class JsonEditor {
   const ContinuesIncrement continues_;
   JsonFlattener added_;
   JsonEdit edit_;
+  const SchemaRule* schema_ = nullptr;
   size_t target_bytes_ = 0;
   size_t purged_ = 0;
 };

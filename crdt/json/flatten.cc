@@ -50,12 +50,13 @@ absl::StatusOr<Dot> JsonFlattener::AddEntry(const JsonContent& content) {
 absl::Status JsonFlattener::AddValue(const JsonValue& value,
                                      absl::Span<const Dot> parents,
                                      absl::string_view name,
-                                     PositionChooser* positions) {
+                                     PositionChooser* positions,
+                                     const SchemaRule* rule) {
   if (value.shape == JsonValue::Shape::kScalar) {
     return AddEntry({JsonKind::kScalar, {}, parents, name, value.text})
         .status();
   }
-  if (value.atomic)
+  if (value.atomic || (rule != nullptr && rule->is_atomic))
     return AddEntry({JsonKind::kAtomic, {}, parents, name, ToJson(value)})
         .status();
   if (entries_.empty()) entries_.Reserve(1 + value.children.size());
@@ -69,7 +70,8 @@ absl::Status JsonFlattener::AddValue(const JsonValue& value,
     const JsonValue& child = value.children[i];
     if (value.is_object()) {
       DOVETAIL_RETURN_IF_ERROR(
-          AddValue(child, {&container, 1}, child.name, positions));
+          AddValue(child, {&container, 1}, child.name, positions,
+                   rule ? &rule->OfMember(child.name) : nullptr));
       continue;
     }
     if (positions == nullptr) {
@@ -78,18 +80,20 @@ absl::Status JsonFlattener::AddValue(const JsonValue& value,
       DOVETAIL_ASSIGN_OR_RETURN(
           position, PackedPositionBetween(*positions, position, ""));
     }
-    DOVETAIL_RETURN_IF_ERROR(AddElement(child, container, position, positions));
+    DOVETAIL_RETURN_IF_ERROR(AddElement(child, container, position, positions,
+                                        rule ? rule->items : nullptr));
   }
   return absl::OkStatus();
 }
 
 absl::Status JsonFlattener::AddElement(const JsonValue& value, Dot array,
                                        absl::string_view position,
-                                       PositionChooser* positions) {
+                                       PositionChooser* positions,
+                                       const SchemaRule* rule) {
   DOVETAIL_ASSIGN_OR_RETURN(
       const Dot element,
       AddEntry({JsonKind::kElement, Merging::kMerges, {&array, 1}, position}));
-  return AddValue(value, {&element, 1}, "", positions);
+  return AddValue(value, {&element, 1}, "", positions, rule);
 }
 
 absl::StatusOr<std::string> PackedPositionBetween(

@@ -14,6 +14,7 @@
 #include "absl/strings/string_view.h"
 #include "absl/types/span.h"
 #include "crdt/json/entry.h"
+#include "crdt/json/schema_rule.h"
 #include "crdt/json/value.h"
 #include "crdt/leaf.h"
 #include "crdt/types/position.h"
@@ -30,13 +31,16 @@ class JsonFlattener {
 
   absl::StatusOr<Dot> AddEntry(const JsonContent& content);
   // With `positions`, its containers are mergeable. Otherwise the positions in
-  // its arrays come from the indexes.
+  // its arrays come from the indexes. What `rule` wants to be atomic becomes
+  // so.
   absl::Status AddValue(const JsonValue& value, absl::Span<const Dot> parents,
-                        absl::string_view name, PositionChooser* positions);
+                        absl::string_view name, PositionChooser* positions,
+                        const SchemaRule* rule = nullptr);
   // An element at the packed `position`, and its value.
   absl::Status AddElement(const JsonValue& value, Dot array,
                           absl::string_view position,
-                          PositionChooser* positions);
+                          PositionChooser* positions,
+                          const SchemaRule* rule = nullptr);
 
   Leaf& entries() { return entries_; }
 

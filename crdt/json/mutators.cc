@@ -82,8 +82,13 @@ absl::Status CheckForeignEdit(const DeltaBuilder& builder,
   return absl::OkStatus();
 }
 
-absl::StatusOr<JsonEdit> Resolve(const Operation& patch, const Leaf& held,
-                                 ContinuesIncrement continues) {
+// Resolves `patch`, and `more` patches without a token after it. Says in
+// `changed` which of all these have an effect.
+absl::StatusOr<JsonEdit> Resolve(const Operation& patch,
+                                 absl::Span<const Operation> more,
+                                 const Leaf& held, ContinuesIncrement continues,
+                                 const SchemaRule* schema,
+                                 std::vector<bool>& changed) {
   if (patch.positions.writer == 0) {
     return absl::InvalidArgumentError(
         "a patch with an operation id needs `positions`");
@@ -96,12 +101,32 @@ absl::StatusOr<JsonEdit> Resolve(const Operation& patch, const Leaf& held,
   const auto is_current = [&](Dot dot) {
     return !patch.observed && continues(dot);
   };
-  absl::StatusOr<JsonEdit> edit =
-      ResolvePatch(*leaf, patch.value, patch.positions, is_current);
-  if (edit.ok()) return edit;
-  return absl::Status(
-      edit.status().code(),
-      absl::StrCat(ToString(patch.object), ": ", edit.status().message()));
+  JsonEditor editor(*leaf, patch.positions, is_current);
+  editor.set_schema(schema);
+  changed.clear();
+  for (size_t i = 0; i <= more.size(); ++i) {
+    const size_t before = editor.changes();
+    const absl::Status run =
+        RunPatch(i == 0 ? patch.value : more[i - 1].value, editor);
+    if (!run.ok()) {
+      return absl::Status(run.code(), absl::StrCat(ToString(patch.object), ": ",
+                                                   run.message()));
+    }
+    changed.push_back(editor.changes() > before);
+  }
+  return std::move(editor).Finish();
+}
+
+// The patches that can share the builder's current pass over the document.
+absl::Span<const Operation> PatchesAfter(const DeltaBuilder& builder) {
+  const Operation& first = builder.operation();
+  const auto can_join = [&first](const Operation& it) {
+    return it.verb == Verb::kPatch && it.object == first.object &&
+           !it.observed && !first.observed && Validate(it).ok();
+  };
+  const absl::Span<const Operation> rest = builder.following();
+  return rest.first(static_cast<size_t>(
+      std::ranges::find_if_not(rest, can_join) - rest.begin()));
 }
 
 }  // namespace
@@ -114,7 +139,8 @@ absl::Status WriteJson(DeltaBuilder& builder) {
   JsonFlattener flat(builder.next_event(),
                      builder.Stamp(LatestOf(held, replaced)),
                      write.value.size());
-  DOVETAIL_RETURN_IF_ERROR(flat.AddValue(json.root(), {}, "", nullptr));
+  DOVETAIL_RETURN_IF_ERROR(
+      flat.AddValue(json.root(), {}, "", nullptr, builder.schema()));
   builder.Mint(flat.entries().size());
   builder.Emit(Path(), std::move(flat.entries()), std::move(replaced));
   return absl::OkStatus();
@@ -132,12 +158,24 @@ absl::Status DeleteJson(DeltaBuilder& builder) {
 
 absl::Status PatchJson(DeltaBuilder& builder) {
   DOVETAIL_ASSIGN_OR_RETURN(const Leaf held, builder.Read(Path()));
-  DOVETAIL_ASSIGN_OR_RETURN(
-      const JsonEdit edit, Resolve(builder.operation(), held,
-                                   [&](Dot dot) { return builder.Owns(dot); }));
+  std::vector<bool> changed;
+  const auto resolve = [&](absl::Span<const Operation> more) {
+    return Resolve(
+        builder.operation(), more, held,
+        [&](Dot dot) { return builder.Owns(dot); }, builder.schema(), changed);
+  };
+  const absl::Span<const Operation> more = PatchesAfter(builder);
+  absl::StatusOr<JsonEdit> edit = resolve(more);
+  // The limits of an edit are for each patch.
+  if (absl::IsResourceExhausted(edit.status()) && !more.empty()) {
+    builder.set_batch({});
+    edit = resolve({});
+  }
+  DOVETAIL_RETURN_IF_ERROR(edit.status());
+  if (changed.size() > 1) builder.TakeFollowing(changed);
   if (builder.operation().observed)
-    DOVETAIL_RETURN_IF_ERROR(CheckForeignEdit(builder, edit));
-  return EmitEdit(builder, edit, held);
+    DOVETAIL_RETURN_IF_ERROR(CheckForeignEdit(builder, *edit));
+  return EmitEdit(builder, *edit, held);
 }
 
 absl::Status EditJson(DeltaBuilder& builder) {
@@ -150,8 +188,10 @@ absl::Status EditJson(DeltaBuilder& builder) {
 
 absl::Status ResolveOperation(Operation& patch, const Leaf& leaf,
                               ContinuesIncrement continues) {
-  DOVETAIL_ASSIGN_OR_RETURN(const JsonEdit edit,
-                            Resolve(patch, leaf, continues));
+  std::vector<bool> changed;
+  DOVETAIL_ASSIGN_OR_RETURN(
+      const JsonEdit edit,
+      Resolve(patch, {}, leaf, continues, nullptr, changed));
   patch.verb = Verb::kEdit;
   patch.value = edit.Encode();
   patch.observed.reset();

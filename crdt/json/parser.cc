@@ -26,9 +26,12 @@ void AppendUtf8(std::string& out, uint32_t code) {
 // Each method returns false after an error.
 class JsonParser {
  public:
-  JsonParser(absl::string_view text, size_t depth_max,
+  JsonParser(absl::string_view text, size_t depth_max, size_t values_max,
              std::forward_list<std::string>& unescaped)
-      : text_(text), depth_max_(depth_max), unescaped_(unescaped) {}
+      : text_(text),
+        depth_max_(depth_max),
+        values_max_(values_max),
+        unescaped_(unescaped) {}
 
   absl::Status Parse(JsonValue& root) {
     if (Value(root, 0) && (Peek(), at_ < text_.size()))
@@ -78,6 +81,11 @@ class JsonParser {
   bool Next(char c) { return Peek() == c && Take(c); }
 
   bool Value(JsonValue& value, size_t depth) {
+    if (++values_ > values_max_) {
+      status_ = absl::ResourceExhaustedError(
+          absl::StrCat("the JSON has more than ", values_max_, " values"));
+      return false;
+    }
     const char first = Peek();
     const size_t start = at_;
     if (first == '{' || first == '[') {
@@ -227,18 +235,22 @@ class JsonParser {
 
   const absl::string_view text_;
   const size_t depth_max_;
+  const size_t values_max_;
   std::forward_list<std::string>& unescaped_;
   size_t at_ = 0;
+  size_t values_ = 0;
   absl::Status status_;
 };
 
 }  // namespace
 
 absl::StatusOr<ParsedJson> ParsedJson::Parse(absl::string_view text,
-                                             size_t depth_max) {
+                                             size_t depth_max,
+                                             size_t values_max) {
   ParsedJson parsed;
   absl::Status status =
-      JsonParser(text, depth_max, parsed.unescaped_).Parse(parsed.root_);
+      JsonParser(text, depth_max, values_max, parsed.unescaped_)
+          .Parse(parsed.root_);
   if (!status.ok()) return status;
   return parsed;
 }
@@ -248,7 +260,7 @@ std::optional<std::string> JsonValue::AsString() const {
   absl::string_view decoded;
   bool is_plain = false;
   if (!absl::StartsWith(text, "\"") ||
-      !JsonParser(text, 0, unescaped).String(decoded, is_plain))
+      !JsonParser(text, 0, 1, unescaped).String(decoded, is_plain))
     return std::nullopt;
   return std::string(decoded);
 }

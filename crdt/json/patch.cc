@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "crdt/check.h"
@@ -66,6 +67,15 @@ absl::StatusOr<std::string> StringOf(const JsonValue& value) {
   return InvalidStep("a JSON Pointer must be a string");
 }
 
+// As generated clients send the members that a step does not use.
+bool IsLeftOut(const JsonValue& member) {
+  if (member.name == "create")
+    return member.is_null() || member.text == "false";
+  return member.is_null() ||
+         ((member.name == "origins" || member.name == "atomic") &&
+          member.shape != JsonValue::Shape::kScalar && member.children.empty());
+}
+
 absl::StatusOr<const PatchOpRow*> RowOf(const JsonValue& step) {
   const JsonValue* const op = step.Find("op");
   const std::string name = op == nullptr ? "" : op->AsString().value_or("");
@@ -84,7 +94,7 @@ absl::StatusOr<const PatchOpRow*> RowOf(const JsonValue& step) {
       return InvalidStep(absl::StrCat("`", name, "` needs \"", member, "\""));
   }
   for (const JsonValue& member : step.children) {
-    if (&member == op ||
+    if (&member == op || IsLeftOut(member) ||
         std::ranges::count(split(row->required), member.name) +
                 std::ranges::count(split(row->optional), member.name) >
             0)
@@ -147,8 +157,9 @@ struct ParsedPatch {
 
 absl::StatusOr<ParsedPatch> ParsePatch(absl::string_view text) {
   // The array of steps and the step enclose a value.
-  DOVETAIL_ASSIGN_OR_RETURN(ParsedJson json,
-                            ParsedJson::Parse(text, kJsonDepthMax + 2));
+  DOVETAIL_ASSIGN_OR_RETURN(
+      ParsedJson json,
+      ParsedJson::Parse(text, kJsonDepthMax + 2, kJsonValuesMax));
   ParsedPatch patch{std::move(json)};
   std::vector<JsonValue>& steps = patch.json.root().children;
   if (!patch.json.root().is_array())
@@ -162,8 +173,11 @@ absl::StatusOr<ParsedPatch> ParsePatch(absl::string_view text) {
     DOVETAIL_ASSIGN_OR_RETURN(const PatchOpRow* const row, RowOf(given));
     PatchStep& step = patch.steps.emplace_back(PatchStep{row->op});
     step.value = FindByPointer(given, "/value").value_or(nullptr);
-    for (const JsonValue& member : given.children)
-      DOVETAIL_RETURN_IF_ERROR(ReadArgument(member, step));
+    if (!absl::StrContains(row->required, "value")) step.value = nullptr;
+    for (const JsonValue& member : given.children) {
+      if (absl::StrContains(row->required, member.name) || !IsLeftOut(member))
+        DOVETAIL_RETURN_IF_ERROR(ReadArgument(member, step));
+    }
   }
   return patch;
 }
@@ -343,8 +357,13 @@ size_t WithoutQuotes(absl::string_view text) {
 absl::StatusOr<JsonEdit> ResolvePatch(const Leaf& leaf, absl::string_view patch,
                                       PositionSeed seed,
                                       ContinuesIncrement continues) {
-  DOVETAIL_ASSIGN_OR_RETURN(const ParsedPatch parsed, ParsePatch(patch));
   JsonEditor editor(leaf, seed, continues);
+  DOVETAIL_RETURN_IF_ERROR(RunPatch(patch, editor));
+  return std::move(editor).Finish();
+}
+
+absl::Status RunPatch(absl::string_view patch, JsonEditor& editor) {
+  DOVETAIL_ASSIGN_OR_RETURN(const ParsedPatch parsed, ParsePatch(patch));
   for (size_t i = 0; i < parsed.steps.size(); ++i) {
     if (editor.work() > kJsonEntriesPassedMax) {
       return absl::ResourceExhaustedError(absl::StrCat(
@@ -357,7 +376,7 @@ absl::StatusOr<JsonEdit> ResolvePatch(const Leaf& leaf, absl::string_view patch,
     return absl::Status(status.code(),
                         absl::StrCat("step ", i + 1, ": ", status.message()));
   }
-  return std::move(editor).Finish();
+  return absl::OkStatus();
 }
 
 absl::StatusOr<PatchOutline> OutlineOf(absl::string_view patch) {

@@ -31,6 +31,9 @@ absl::StatusOr<JsonEdit> ResolvePatch(const Leaf& leaf, absl::string_view patch,
                                       PositionSeed seed,
                                       ContinuesIncrement continues);
 
+// Runs one more patch in `editor`, with the same errors.
+absl::Status RunPatch(absl::string_view patch, JsonEditor& editor);
+
 // What can be told of a patch without its document.
 struct PatchOutline {
   bool only_removes = true;

@@ -8,6 +8,7 @@
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "crdt/check.h"
 #include "crdt/json/field.h"
 #include "crdt/json/value.h"
@@ -25,16 +26,17 @@ absl::string_view WhyNotSupported(absl::string_view keyword) {
   if (IsOneOf(keyword, {"uniqueItems", "contains", "minContains", "maxContains",
                         "prefixItems", "additionalItems", "unevaluatedItems",
                         "minProperties", "maxProperties", "dependentRequired",
-                        "dependentSchemas", "dependencies", "anyOf", "oneOf",
-                        "not", "if", "then", "else"}))
+                        "dependentSchemas", "dependencies", "not", "if", "then",
+                        "else"}))
     return "is not supported, because two valid edits could merge into a "
            "document that breaks it";
-  if (IsOneOf(keyword, {"$ref", "$defs", "definitions", "allOf"}))
-    return "is not supported; write each schema out where it applies";
-  if (IsOneOf(keyword, {"exclusiveMinimum", "exclusiveMaximum"}))
-    return "is not supported; use minimum and maximum";
-  if (keyword == "format") return "would not be checked; use pattern";
-  if (keyword == "default") return "would not be filled in; remove it";
+  // `schema set` rewrites these where it can (src/cli/json/schema_rewrite.h).
+  if (IsOneOf(keyword, {"anyOf", "oneOf"}))
+    return "is supported only for literals, and for alternatives that each "
+           "have another type";
+  if (IsOneOf(keyword, {"$ref", "allOf"}))
+    return "is supported only within this file, without recursion, and if the "
+           "schemas that it combines have different keywords";
   return "is not supported; docs/schemas.md lists the keywords";
 }
 
@@ -159,13 +161,19 @@ class SchemaReader {
     }
   };
 
-  absl::StatusOr<const SchemaRule*> Read(const JsonValue& schema, Scope scope) {
+  const SchemaRule* Read(const JsonValue& schema, Scope scope) {
     SchemaRule& rule = rules_.emplace_back();
     rule.is_read_only = scope.is_read_only;
-    if (schema.text == "false") rule.forbidden_by = scope.keyword;
+    if (schema.text == "false") {
+      rule.forbidden_by = scope.keyword;
+      // For edits within a value that was stored before.
+      rule.other_members = rule.items = &rule;
+    }
     if (TypeBitOf(schema) == SchemaRule::kBoolean) return &rule;
-    if (!schema.is_object())
-      return At(scope, Wrong("must be an object, true or false"));
+    if (!schema.is_object()) {
+      Note(scope, Wrong("must be an object, true or false"));
+      return &rule;
+    }
     const auto is_set = [&schema](absl::string_view keyword) {
       const JsonValue* const flag = schema.Find(keyword);
       return flag != nullptr && flag->text == "true";
@@ -173,43 +181,47 @@ class SchemaReader {
     scope.is_atomic |= is_set("x-atomic");
     scope.is_read_only |= is_set("readOnly");
     // First, because `required` refers to them.
-    DOVETAIL_RETURN_IF_ERROR(ReadSubschemas(schema, scope, rule));
+    ReadSubschemas(schema, scope, rule);
     for (const JsonValue& keyword : schema.children) {
-      DOVETAIL_RETURN_IF_ERROR(At(scope.Below(keyword.name),
-                                  ReadKeyword(keyword, scope.is_atomic, rule)));
+      Note(scope.Below(keyword.name),
+           ReadKeyword(keyword, scope.is_atomic, rule));
     }
     return &rule;
   }
 
- private:
-  static absl::Status At(const Scope& scope, const absl::Status& fault) {
-    if (fault.ok()) return fault;
-    return {
-        fault.code(),
-        absl::StrCat("invalid schema: ",
-                     scope.pointer.empty() ? "it" : QuoteJson(scope.pointer),
-                     " ", fault.message())};
+  // One line for each problem, under the code of the first.
+  absl::Status Problems() const {
+    if (problems_.empty()) return absl::OkStatus();
+    return {code_, absl::StrCat(
+                       "invalid schema:", problems_.size() == 1 ? " " : "\n  ",
+                       absl::StrJoin(problems_, "\n  "))};
   }
 
-  absl::Status ReadSubschemas(const JsonValue& schema, const Scope& scope,
-                              SchemaRule& rule) {
-    if (const JsonValue* const items = schema.Find("items")) {
-      DOVETAIL_ASSIGN_OR_RETURN(rule.items, Read(*items, scope.Of("items")));
-    }
-    if (const JsonValue* const others = schema.Find("additionalProperties")) {
-      DOVETAIL_ASSIGN_OR_RETURN(
-          rule.other_members, Read(*others, scope.Of("additionalProperties")));
-    }
+ private:
+  void Note(const Scope& scope, const absl::Status& fault) {
+    constexpr size_t kProblemsMax = 50;
+    if (fault.ok() || problems_.size() == kProblemsMax) return;
+    if (problems_.empty()) code_ = fault.code();
+    problems_.push_back(
+        absl::StrCat(scope.pointer.empty() ? "it" : QuoteJson(scope.pointer),
+                     " ", fault.message()));
+  }
+
+  void ReadSubschemas(const JsonValue& schema, const Scope& scope,
+                      SchemaRule& rule) {
+    if (const JsonValue* const items = schema.Find("items"))
+      rule.items = Read(*items, scope.Of("items"));
+    if (const JsonValue* const others = schema.Find("additionalProperties"))
+      rule.other_members = Read(*others, scope.Of("additionalProperties"));
     const JsonValue* const properties = schema.Find("properties");
-    if (properties == nullptr) return absl::OkStatus();
+    if (properties == nullptr) return;
     const Scope within = scope.Of("properties");
-    if (!properties->is_object()) return At(within, Wrong("must be an object"));
+    if (!properties->is_object())
+      return Note(within, Wrong("must be an object"));
     for (const JsonValue& member : properties->children) {
-      DOVETAIL_ASSIGN_OR_RETURN(const SchemaRule* const its,
-                                Read(member, within.Below(member.name)));
-      rule.members.push_back({std::string(member.name), its});
+      rule.members.push_back(
+          {std::string(member.name), Read(member, within.Below(member.name))});
     }
-    return absl::OkStatus();
   }
 
   absl::Status ReadKeyword(const JsonValue& value, bool is_atomic,
@@ -257,6 +269,8 @@ class SchemaReader {
   std::deque<SchemaRule>& rules_;
   const CompilePattern& compile_;
   size_t patterns_ = 0;
+  std::vector<std::string> problems_;
+  absl::StatusCode code_ = absl::StatusCode::kOk;
 };
 
 }  // namespace
@@ -270,9 +284,9 @@ absl::StatusOr<JsonSchema> JsonSchema::Parse(absl::string_view text,
   }
   DOVETAIL_ASSIGN_OR_RETURN(const ParsedJson json, ParsedJson::Parse(text));
   auto rules = std::make_shared<std::deque<SchemaRule>>();
-  DOVETAIL_ASSIGN_OR_RETURN(
-      const SchemaRule* const root,
-      SchemaReader(*rules, compile).Read(json.root(), {"", "false"}));
+  SchemaReader reader(*rules, compile);
+  const SchemaRule* const root = reader.Read(json.root(), {"", "false"});
+  DOVETAIL_RETURN_IF_ERROR(reader.Problems());
   if (root->is_atomic || (root->types & SchemaRule::kObject) == 0) {
     return absl::InvalidArgumentError(
         "invalid schema: a document is an object, and is never atomic");
@@ -280,8 +294,10 @@ absl::StatusOr<JsonSchema> JsonSchema::Parse(absl::string_view text,
   return JsonSchema(std::move(rules));
 }
 
-JsonSchema JsonSchema::AllowingNothing() {
-  return Parse("false", nullptr).value();
+JsonSchema JsonSchema::Unenforceable(absl::Status fault) {
+  JsonSchema schema = Parse("false", nullptr).value();
+  schema.fault_ = std::move(fault);
+  return schema;
 }
 
 }  // namespace dovetail::crdt

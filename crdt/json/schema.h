@@ -26,13 +26,15 @@ using CompilePattern =
 // Immutable, and cheap to copy.
 class JsonSchema {
  public:
-  // Errors: InvalidArgument, which names the keyword and the reason;
+  // Errors: InvalidArgument, which names each keyword and the reason;
   // ResourceExhausted.
   static absl::StatusOr<JsonSchema> Parse(absl::string_view text,
                                           const CompilePattern& compile);
-  // The schema `false`.
-  static JsonSchema AllowingNothing();
+  // In place of one that Parse has refused. No change passes its check.
+  static JsonSchema Unenforceable(absl::Status fault);
 
+  // OK unless it is unenforceable.
+  const absl::Status& fault() const { return fault_; }
   const SchemaRule& root() const { return rules_->front(); }
 
  private:
@@ -40,6 +42,7 @@ class JsonSchema {
       : rules_(std::move(rules)) {}
 
   std::shared_ptr<const std::deque<SchemaRule>> rules_;
+  absl::Status fault_;
 };
 
 }  // namespace dovetail::crdt

@@ -182,6 +182,14 @@ class Sparing {
 absl::Status CheckChange(const JsonSchema& schema, const Leaf& held,
                          const DeltaLeaf& change, EndUser user,
                          CheckRemoved removed) {
+  // Not a refusal: another node may be able to check it.
+  if (!schema.fault().ok()) {
+    return absl::UnavailableError(absl::StrCat(
+        "the schema of ", ToString(change.object),
+        " cannot be enforced here, so nothing was written; see `dovetail "
+        "cluster health`: ",
+        schema.fault().message()));
+  }
   return ChangeCheck(schema, held, change, user, removed).Run();
 }
 

@@ -46,9 +46,10 @@ struct JsonValue {
 class ParsedJson {
  public:
   // `text` must outlive the result. Errors: InvalidArgument, which says where
-  // and why; ResourceExhausted beyond `depth_max`.
+  // and why; ResourceExhausted beyond either maximum.
   static absl::StatusOr<ParsedJson> Parse(absl::string_view text,
-                                          size_t depth_max = kJsonDepthMax);
+                                          size_t depth_max = kJsonDepthMax,
+                                          size_t values_max = SIZE_MAX);
 
   ParsedJson(ParsedJson&&) = default;
   ParsedJson& operator=(ParsedJson&&) = default;

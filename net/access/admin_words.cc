@@ -76,7 +76,11 @@ std::string InWords(const ClusterAdmin& admin) {
 std::string InWords(const replica::RightsChange& change) {
   const std::string who = Shown(change.place.who);
   if (change.place.bucket.empty()) {
-    return absl::StrCat(change.give ? "admit " : "deny ", who);
+    return absl::StrCat(
+        change.give ? "admit " : "deny ", who,
+        change.lasts_ms == 0
+            ? ""
+            : absl::StrCat(" for ", change.lasts_ms / 1000, " s"));
   }
   return absl::StrCat(change.give ? "grant " : "revoke ", who, " ",
                       replica::RightsText(change.rights), " in bucket ",

@@ -1,5 +1,6 @@
 #include "net/access/gate.h"
 
+#include <algorithm>
 #include <variant>
 
 #include "absl/strings/str_cat.h"
@@ -162,6 +163,34 @@ SetChoices Gate::SetsFor(const replica::Subscription& subscription) {
   return choices;
 }
 
+SetChoices Gate::GuardsOf(const replica::WriteRequest& write) {
+  const auto decides_access = [&](const crdt::Operation& one) {
+    const auto& [bucket, key, type] = one.object;
+    return type == crdt::Type::kRemoveSet && !crdt::IsCondition(one.verb) &&
+           !Rights().May(RightNeededFor(write, one), bucket, key) &&
+           replica::IsNamedSet(rules_->rules, bucket, key);
+  };
+  SetChoices guards;
+  if (!HasConditions() ||
+      std::ranges::none_of(write.operations, decides_access))
+    return guards;
+  for (const crdt::Operation& one : write.operations)
+    AddSets(RightNeededFor(write, one), one.object.bucket, one.object.key,
+            guards);
+  return guards;
+}
+
+SetChoices Gate::GuardsOf(const ExecuteCall& call) {
+  SetChoices guards;
+  if (!HasConditions()) return guards;
+  for (const auto& operation : call.operations) {
+    if (!operation.ok()) continue;
+    if (const auto* write = std::get_if<replica::WriteRequest>(&*operation))
+      guards.merge(GuardsOf(*write));
+  }
+  return guards;
+}
+
 Allowed<ExecuteCall> Gate::LookupOf(const std::vector<MemberSet>& sets) const {
   ExecuteCall call;
   call.options.read = replica::Level::Quorum();
@@ -289,6 +318,11 @@ absl::Status Gate::Pass(size_t index, ExecuteCall& call,
   if (write == nullptr) return absl::OkStatus();
   write->author = author_;
   if (user_) write->subject = user_->name.name;
+  for (const SetChoice& choice : GuardsOf(*write)) {
+    replica::MemberGuard& guard = write->guards.emplace_back();
+    for (const MemberSet& set : choice)
+      guard.push_back({set.bucket, set.key, crdt::Type::kRemoveSet});
+  }
   DOVETAIL_RETURN_IF_ERROR(LimitLifetimes(*write, known));
   DOVETAIL_ASSIGN_OR_RETURN(const bool may_read, MayRead(*write, known));
   if (!may_read) call.blind.push_back(index);

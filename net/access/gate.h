@@ -123,6 +123,9 @@ class Gate {
   SetChoices SetsFor(const ExecuteCall& call);
   SetChoices SetsFor(const ListCall& call);
   SetChoices SetsFor(const replica::Subscription& subscription);
+  // Those of them that admit its guarded writes, which change a set that a rule
+  // names (replica/conditions/member_guard.h).
+  SetChoices GuardsOf(const ExecuteCall& call);
   // Reads whether each of the sets contains this end user.
   Allowed<ExecuteCall> LookupOf(const std::vector<MemberSet>& sets) const;
 
@@ -168,6 +171,7 @@ class Gate {
   bool HasConditions() { return user_ && Rights().has_conditions(); }
   void AddSets(replica::Right right, absl::string_view bucket,
                absl::string_view key, SetChoices& choices);
+  SetChoices GuardsOf(const replica::WriteRequest& write);
   absl::StatusOr<bool> May(replica::Right right, absl::string_view bucket,
                            absl::string_view key, const Memberships& known);
   absl::Status Check(replica::Right right, absl::string_view bucket,

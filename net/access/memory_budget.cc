@@ -14,6 +14,13 @@ constexpr uint64_t kSpentFrom = 95;
 constexpr uint64_t kStep = 3;
 constexpr absl::Duration kComeAgainAfter = absl::Milliseconds(100);
 
+absl::Status LowOnMemory() {
+  return replica::WithRetryAfter(
+      absl::ResourceExhaustedError(
+          "the node is low on memory (memory_budget_mb); try again later"),
+      kComeAgainAfter);
+}
+
 }  // namespace
 
 std::string MemoryBudget::Look() {
@@ -43,10 +50,21 @@ absl::Status MemoryBudget::Admit(const ClientShare& client) {
     return absl::OkStatus();
   }
   ++numbers_.refused;
-  return replica::WithRetryAfter(
-      absl::ResourceExhaustedError(
-          "the node is low on memory (memory_budget_mb); try again later"),
-      kComeAgainAfter);
+  return LowOnMemory();
+}
+
+absl::Status MemoryBudget::HoldResult(uint64_t& held, uint64_t bytes) {
+  ReleaseResult(held);
+  const uint64_t share = numbers_.budget / 4;
+  if (numbers_.budget == 0 || result_bytes_ + bytes <= share) {
+    result_bytes_ += held = bytes;
+    return absl::OkStatus();
+  }
+  ++numbers_.refused;
+  if (bytes <= share) return LowOnMemory();
+  return absl::ResourceExhaustedError(
+      "the query needs more than a quarter of the node's memory "
+      "(memory_budget_mb); narrow it, or run it in a client library");
 }
 
 }  // namespace dovetail::net

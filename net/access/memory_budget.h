@@ -35,6 +35,15 @@ class MemoryBudget {
   // come again.
   absl::Status Admit(const ClientShare& client);
 
+  // The results that the node gathers for clients share a quarter of the
+  // budget. Changes one's size from `held` to `bytes`. Errors:
+  // ResourceExhausted, with a hint when to come again unless it alone is too
+  // large; `held` is then 0.
+  absl::Status HoldResult(uint64_t& held, uint64_t bytes);
+  void ReleaseResult(uint64_t& held) {
+    result_bytes_ -= std::exchange(held, 0);
+  }
+
   bool is_short() const { return state_ != State::kEnough; }
   const MemoryNumbers& numbers() const { return numbers_; }
 
@@ -43,6 +52,7 @@ class MemoryBudget {
 
   const std::function<uint64_t()> used_;
   MemoryNumbers numbers_;
+  uint64_t result_bytes_ = 0;
   State state_ = State::kEnough;
 };
 

@@ -14,6 +14,7 @@
 #include "crdt/text.h"
 #include "net/io/repeated_log.h"
 #include "net/view_config.h"
+#include "replica/access/rule_checks.h"
 #include "replica/cluster/backup_features.h"
 #include "replica/cluster/plan_estimate.h"
 #include "replica/requests/replica_set.h"
@@ -438,6 +439,7 @@ void AddDetails(const replica::Cluster& cluster, ClusterView& view) {
   WarnOfMovedMembers(cluster, view.warnings);
   view.features = enabled.Names();
   view.restoring = cluster.config().restores.Unfinished();
+  view.rule_faults = replica::FaultsOfRules(cluster.config().rights.Rules());
   view.pending_features = pending.Names();
   view.upgrade_blocked_by =
       std::string(cluster.CheckSupported(pending).message());

@@ -11,6 +11,7 @@
 #include "absl/status/statusor.h"
 #include "net/access/gate.h"
 #include "net/client_types.h"
+#include "net/io/event_loop.h"
 #include "net/peer/cluster_driver.h"
 #include "net/tls/tls_context.h"
 #include "replica/access/rights.h"
@@ -21,13 +22,13 @@ namespace dovetail::net {
 class RightsAdmin {
  public:
   // `trust`: who this node is; may be null.
-  explicit RightsAdmin(std::shared_ptr<Trust> trust)
-      : trust_(std::move(trust)) {}
+  RightsAdmin(EventLoop& loop, std::shared_ptr<Trust> trust)
+      : loop_(loop), trust_(std::move(trust)) {}
 
   // What gates go by.
   std::shared_ptr<const Rulebook> rules() const { return rules_; }
   // The cluster's rules have changed.
-  void OnRules(const std::vector<replica::RightsRule>& rules);
+  void OnRules(std::vector<replica::RightsRule> rules);
 
   // All rules, after the change if it is one. `wall_ms`: of this node's clock.
   // Errors: of Cluster::ChangeRights; FailedPrecondition while there are nodes
@@ -36,8 +37,13 @@ class RightsAdmin {
                                   ClusterDriver& cluster, uint64_t wall_ms);
 
  private:
+  // Looks once a second while a denial has an end, because clocks can jump.
+  void WatchDenials();
+
+  EventLoop& loop_;
   const std::shared_ptr<Trust> trust_;
   const std::shared_ptr<Rulebook> rules_ = std::make_shared<Rulebook>();
+  std::shared_ptr<char> watch_;  // null unless that timer is set
 };
 
 }  // namespace dovetail::net

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "net/io/local_accounts.h"
 
 namespace dovetail::net {
 namespace {
@@ -25,7 +26,7 @@ class Entrance::Impl : public std::enable_shared_from_this<Entrance::Impl> {
         roles_(std::move(roles)),
         on_channel_(std::move(on_channel)),
         on_refuse_(std::move(on_refuse)),
-        options_(options) {}
+        options_(std::move(options)) {}
 
   void Admit(Socket socket);
   void Shutdown();
@@ -43,6 +44,7 @@ class Entrance::Impl : public std::enable_shared_from_this<Entrance::Impl> {
   };
   using GuestPtr = std::shared_ptr<Guest>;
 
+  void AdmitPlain(Socket socket);
   void MakeRoom();
   void OnFirstByte(const GuestPtr& guest);
   void Greet(const GuestPtr& guest);
@@ -61,7 +63,7 @@ class Entrance::Impl : public std::enable_shared_from_this<Entrance::Impl> {
 };
 
 void Entrance::Impl::Admit(Socket socket) {
-  if (trust_ == nullptr) return on_channel_(std::move(socket));
+  if (trust_ == nullptr) return AdmitPlain(std::move(socket));
   if (guests_.size() >= options_.waiting_max) MakeRoom();
   const auto guest = std::make_shared<Guest>(std::move(socket));
   guest->place = guests_.insert(guests_.end(), guest);
@@ -116,7 +118,16 @@ void Entrance::Impl::OnFirstByte(const GuestPtr& guest) {
     return Close(*guest);
   }
   Leave(*guest);
-  on_channel_(std::move(guest->socket));
+  AdmitPlain(std::move(guest->socket));
+}
+
+void Entrance::Impl::AdmitPlain(Socket socket) {
+  const absl::Status may =
+      options_.local_group.empty()
+          ? absl::OkStatus()
+          : CheckLocalAccount(socket, options_.local_group);
+  if (may.ok()) return on_channel_(std::move(socket));
+  if (on_refuse_) on_refuse_(may.message());
 }
 
 void Entrance::Impl::Greet(const GuestPtr& guest) {

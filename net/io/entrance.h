@@ -32,6 +32,9 @@ struct EntranceOptions {
   bool or_nobody = false;
   // It takes plaintext from anywhere, whatever the Trust allows.
   bool or_plaintext = false;
+  // If not empty, plaintext from this machine is only for the members of this
+  // group (local_accounts.h).
+  std::string local_group = {};
 };
 
 class Entrance {

@@ -52,6 +52,7 @@ struct HttpServerOptions {
   // Of all bodies and unsent responses. Beyond it, the connection with most is
   // closed.
   size_t buffered_bytes_max = 256 << 20;
+  std::string local_group = {};  // as in EntranceOptions
 };
 
 // The current request of a connection. Callbacks never run inside a call, and

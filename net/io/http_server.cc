@@ -40,7 +40,9 @@ absl::Status HttpServer::Impl::Listen(const Endpoint& endpoint,
   entrance_ = std::make_unique<Entrance>(
       all_->loop, trust, std::vector<Role>(),
       [this](Channel channel) { OnChannel(std::move(channel)); }, nullptr,
-      EntranceOptions{.or_nobody = true, .or_plaintext = true});
+      EntranceOptions{.or_nobody = true,
+                      .or_plaintext = true,
+                      .local_group = all_->options.local_group});
   all_->trust = std::move(trust);
   auto listener = Listener::Open(all_->loop, endpoint, [this](Socket socket) {
     entrance_->Admit(std::move(socket));

@@ -187,6 +187,9 @@ void Session::OnRead(const error_code& error, size_t bytes) {
 
 void Session::Parse() {
   const bool wants_headers = phase_ == Phase::kHeaders;
+  // RFC 9112, 2.2: some clients end a body with a line break.
+  if (wants_headers && !parser_->got_some())
+    input_.erase(0, input_.find_first_not_of("\r\n"));
   error_code error;
   while ((wants_headers || phase_ == Phase::kBody) && !error &&
          !input_.empty() &&
@@ -199,8 +202,11 @@ void Session::Parse() {
     Refuse(431, absl::StrCat("the request's headers exceed ",
                              options_.request_bytes_max, " bytes"));
   } else if (error && error != http::error::need_more) {
-    if (wants_headers) return Close();  // it may not even be HTTP
-    Refuse(400, "the request's body is malformed: " + error.message());
+    Refuse(400,
+           absl::StrCat(wants_headers ? "the request is malformed; are the "
+                                        "names in its path percent-encoded? "
+                                      : "the request's body is malformed: ",
+                        error.message()));
   } else if (phase_ == Phase::kBody) {
     std::string& body = parser_->get().body();
     if (std::max<uint64_t>(body.size(), parser_->content_length().value_or(0)) >
@@ -237,6 +243,13 @@ void Session::OnHeaders() {
              !parser_->chunked()) {
     // A proxy might see the end of the body elsewhere (RFC 9112, 6.3).
     return Refuse(400, "the only Transfer-Encoding is chunked");
+  } else if (parser_->chunked() &&
+             (head.count(http::field::transfer_encoding) > 1 ||
+              !boost::beast::iequals(head[http::field::transfer_encoding],
+                                     "chunked"))) {
+    return Refuse(501, "the only Transfer-Encoding is chunked");
+  } else if (head.version() >= 11 && head.count(http::field::host) != 1) {
+    return Refuse(400, "a request needs exactly one Host header");
   }
   // The handler must not keep the connection.
   all_->handler(NewRequest(), [weak = weak_from_this()](HttpResponse response) {
@@ -316,7 +329,7 @@ void Session::AppendHead(const HttpResponse& response) {
       http::obsolete_reason(http::int_to_status(response.status));
   absl::StrAppend(&output_, "HTTP/1.1 ", response.status, " ",
                   absl::string_view(reason.data(), reason.size()), "\r\n",
-                  kSecurityHeaders, response.headers);
+                  all_->DateHeader(), kSecurityHeaders, response.headers);
   if (!keeps_alive_) {
     output_ += "Connection: close\r\n";
   } else if (parser_->get().version() < 11) {
@@ -456,6 +469,16 @@ void Session::Close() {
 }
 
 }  // namespace
+
+const std::string& HttpSessions::DateHeader() {
+  const auto second = static_cast<int64_t>(WallMs() / 1000);
+  if (std::exchange(date_second, second) != second) {
+    date_header =
+        absl::FormatTime("Date: %a, %d %b %Y %H:%M:%S GMT\r\n",
+                         absl::FromUnixSeconds(second), absl::UTCTimeZone());
+  }
+  return date_header;
+}
 
 void HttpSession::Start(const std::shared_ptr<HttpSessions>& all,
                         Channel channel) {

@@ -29,6 +29,11 @@ struct HttpSessions {
   List closed = {};  // whose handlers' state is about to be released
   size_t buffered_bytes = 0;
   bool drains = false;
+
+  // Formatted once a second.
+  const std::string& DateHeader();
+  int64_t date_second = 0;
+  std::string date_header = {};
 };
 
 class HttpSession : public HttpExchange {

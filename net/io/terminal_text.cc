@@ -20,9 +20,9 @@ uint32_t ControlAt(absl::string_view text) {
   if (at(0) == 0xc2) return at(1) >= 0x80 && at(1) <= 0x9f ? at(1) : 0;
   if ((at(1) & 0xc0) != 0x80 || (at(2) & 0xc0) != 0x80) return 0;
   const uint32_t code = 0x2000 | (at(1) & 0x3f) << 6 | (at(2) & 0x3f);
-  const bool is_bidirectional =
-      (code >= 0x202a && code <= 0x202e) || (code >= 0x2066 && code <= 0x2069);
-  return is_bidirectional ? code : 0;
+  const bool is_control =
+      (code >= 0x2028 && code <= 0x202e) || (code >= 0x2066 && code <= 0x2069);
+  return is_control ? code : 0;
 }
 
 }  // namespace

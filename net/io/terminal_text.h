@@ -12,8 +12,9 @@
 
 namespace dovetail::net {
 
-// Writes the C1 controls, and the bidirectional embeddings, overrides and
-// isolates, as \uXXXX. A quoted string keeps its meaning.
+// Writes the C1 controls, the line and paragraph separators, and the
+// bidirectional embeddings, overrides and isolates, as \uXXXX. A quoted string
+// keeps its meaning, and no reader of lines finds a line end in it.
 std::string EscapeControls(absl::string_view text);
 
 // Passes its output through EscapeControls(). One insertion must not end within

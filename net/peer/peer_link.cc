@@ -149,7 +149,7 @@ absl::Status PeerLinks::Impl::Start() {
   entrance_ = std::make_unique<Entrance>(
       loop_, config_.trust, std::vector<Role>{Role::kNode},
       Weakly([](Impl& self, Channel c) { self.OnAccept(std::move(c)); }),
-      refuse);
+      refuse, EntranceOptions{.local_group = config_.options.local_group});
   auto listener = Listener::Open(
       loop_, config_.listen,
       Weakly([](Impl& self, Socket s) { self.entrance_->Admit(std::move(s)); }),

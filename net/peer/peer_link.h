@@ -60,6 +60,7 @@ struct PeerLinkOptions {
   size_t queue_bytes_max = 16 << 20;
   absl::Duration backoff_min = absl::Milliseconds(50);
   absl::Duration backoff_max = absl::Seconds(2);
+  std::string local_group = {};  // as in EntranceOptions
   absl::Duration dial_timeout = absl::Seconds(2);
   absl::Duration keepalive_period = absl::Seconds(1);
   absl::Duration silence_max = absl::Seconds(5);

@@ -52,7 +52,8 @@ void HideObserved(ClientResult& result) {
 }
 
 // Sets WriteRequest::pipeline. A write with an id acts only on what it carries,
-// so its order does not matter.
+// so its order does not matter, unless it is guarded: "add Carl, then leave"
+// fails in the other order.
 void MarkPipeline(ExecuteCall& call, uint64_t number) {
   if (call.operations.size() < 2) return;
   using Key = std::pair<absl::string_view, absl::string_view>;
@@ -60,7 +61,9 @@ void MarkPipeline(ExecuteCall& call, uint64_t number) {
   for (auto& one : call.operations) {
     auto* const write =
         one.ok() ? std::get_if<replica::WriteRequest>(&*one) : nullptr;
-    if (write == nullptr || write->id) continue;
+    if (write == nullptr) continue;
+    if (!write->guards.empty()) write->pipeline = number;
+    if (write->id) continue;
     if (first_writes.empty()) first_writes.reserve(call.operations.size());
     for (const crdt::Operation& mutation : write->operations) {
       const Key key(mutation.object.bucket, mutation.object.key);

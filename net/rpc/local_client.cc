@@ -66,7 +66,12 @@ absl::Status LocalClient::BeginRequest() {
   return absl::OkStatus();
 }
 
+absl::Status LocalClient::HoldResult(size_t bytes) {
+  return serving_.memory.HoldResult(result_bytes_, bytes);
+}
+
 void LocalClient::EndRequest() {
+  serving_.memory.ReleaseResult(result_bytes_);
   if (!std::exchange(is_in_request_, false)) return;
   --share_->requests;
   serving_.user_requests -= share_->is_user() ? 1 : 0;

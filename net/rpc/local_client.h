@@ -35,6 +35,9 @@ class LocalClient {
   absl::Status BeginRequest();
   // They count towards its rate, however few of them the next call passes on.
   void OnReceived(size_t bytes) { unpaid_bytes_ = bytes; }
+  // The request's result takes so many bytes by now. Errors: as of
+  // MemoryBudget::HoldResult.
+  absl::Status HoldResult(size_t bytes);
   void EndRequest();
 
   absl::Status CheckLogin() { return gate_->CheckLogin(); }
@@ -52,6 +55,7 @@ class LocalClient {
   bool is_in_request_ = false;
   bool has_paid_ = false;
   size_t unpaid_bytes_ = 0;
+  uint64_t result_bytes_ = 0;
 };
 
 }  // namespace dovetail::net

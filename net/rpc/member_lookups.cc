@@ -1,6 +1,7 @@
 #include "net/rpc/member_lookups.h"
 
 #include <memory>
+#include <ranges>
 #include <utility>
 #include <variant>
 #include <vector>
@@ -73,6 +74,23 @@ kj::Promise<Memberships> MemberLookups::Read(LookupPlan plan) {
     return share_.memberships.Complete(std::move(plan), std::move(read),
                                        SteadyNow());
   });
+}
+
+kj::Promise<void> MemberLookups::InOrderGuarded(
+    const SetChoices& sets, SetChoices guards,
+    kj::Function<kj::Promise<void>(const Memberships&)> go) {
+  auto answered = kj::newPromiseAndFulfiller<void>();
+  auto before = std::exchange(last_guarded_, kj::mv(answered.promise));
+  last_turn_ =
+      last_turn_
+          .then([before = kj::mv(before)]() mutable { return kj::mv(before); })
+          .then([this, guards = std::move(guards)] {
+            for (const MemberSet& set : std::views::join(guards))
+              share_.memberships.Forget(set);
+          });
+  return Enqueue({sets}, kj::mv(go))
+      .attach(kj::defer(
+          [done = kj::mv(answered.fulfiller)]() mutable { done->fulfill(); }));
 }
 
 kj::Promise<void> MemberLookups::Enqueue(

@@ -44,6 +44,12 @@ class MemberLookups {
     return Enqueue({sets}, kj::mv(go));
   }
 
+  // The same for a call with guarded writes. It also waits for the answer to
+  // the last such call, and does not trust the cache for its `guards`.
+  kj::Promise<void> InOrderGuarded(
+      const SetChoices& sets, SetChoices guards,
+      kj::Function<kj::Promise<void>(const Memberships&)> go);
+
  private:
   LookupPlan Plan(const MembershipNeeds& needs) const;
   kj::Promise<Memberships> Read(LookupPlan plan);
@@ -57,7 +63,8 @@ class MemberLookups {
   const Gate& gate_;
   const uint64_t line_;
   size_t waiting_ = 0;
-  kj::Promise<void> last_turn_ = kj::READY_NOW;  // ends with that turn
+  kj::Promise<void> last_turn_ = kj::READY_NOW;     // ends with that turn
+  kj::Promise<void> last_guarded_ = kj::READY_NOW;  // with that call
 };
 
 }  // namespace dovetail::net

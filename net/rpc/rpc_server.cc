@@ -74,7 +74,8 @@ class RpcServer::Impl final : private kj::TaskSet::ErrorHandler {
         [this](absl::string_view why) {
           log_.Say("entrance",
                    absl::StrCat("refused a client connection: ", why));
-        });
+        },
+        EntranceOptions{.local_group = serving_.options.local_group});
     auto listener = Listener::Open(
         loop_, endpoint,
         [this](Socket socket) { entrance_->Admit(std::move(socket)); },

@@ -79,6 +79,7 @@ struct RpcServerOptions {
   // What the process may have allocated before clients are turned away
   // (memory_budget.h); 0: they never are.
   uint64_t memory_budget_bytes = 0;
+  std::string local_group = {};  // as in EntranceOptions
   // Objects in one page of a listing: what is asked for is cut to this, and 0
   // stands for the default.
   uint32_t list_objects_default = 1'000;

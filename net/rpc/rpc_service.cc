@@ -7,12 +7,11 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
-#include "absl/time/clock.h"
 #include "net/admin/bucket_admin.h"
 #include "net/io/promised.h"
 #include "net/io/repeated_log.h"
 #include "net/io/steady_now.h"
-#include "net/new_position.h"
+#include "net/rpc/execute_call.h"
 #include "net/rpc/follow_service.h"
 #include "net/rpc/member_lookups.h"
 #include "net/wire/client_codec.h"
@@ -27,37 +26,6 @@ namespace {
 // What is kept of the name that a client gives itself: more than is shown.
 constexpr size_t kClientNameBytesMax = 1 << 10;
 
-// Each of a batch counts.
-int64_t OperationsIn(const ExecuteCall& call) {
-  int64_t count = 0;
-  for (const auto& one : call.operations) {
-    const auto* write =
-        one.ok() ? std::get_if<replica::WriteRequest>(&*one) : nullptr;
-    count += write == nullptr ? 1 : std::ssize(write->operations);
-  }
-  return count;
-}
-
-// Turns list pushes into writes, which nodes of every release understand.
-void ChoosePositions(ExecuteCall& call) {
-  for (auto& one : call.operations) {
-    auto* write =
-        one.ok() ? std::get_if<replica::WriteRequest>(&*one) : nullptr;
-    if (write == nullptr) continue;
-    for (crdt::Operation& mutation : write->operations) {
-      if (!write->id) SeedPositions(mutation);
-      if (!mutation.push) continue;
-      if (write->id) {
-        one = absl::InvalidArgumentError(
-            "a push cannot have an operation id, because a retry would get "
-            "another position");
-        break;
-      }
-      mutation.fields.front().name = NewPosition(*mutation.push);
-    }
-  }
-}
-
 // Empty if the client is no edge. A client with an identity cannot choose its
 // name, so it cannot crowd out the registry.
 std::string EdgeName(const std::optional<IdentityName>& who,
@@ -70,12 +38,6 @@ std::string EdgeName(const std::optional<IdentityName>& who,
   if (!who && !claimed.empty()) return absl::StrCat("edge/", claimed);
   return absl::StrCat(who ? ToString(*who) : "unnamed", " at ",
                       connection.address);
-}
-
-int64_t DeferredIn(const std::vector<ClientResult>& results) {
-  return std::count_if(results.begin(), results.end(), [](const auto& result) {
-    return IsDeferredRead(result.status());
-  });
 }
 
 #pragma GCC diagnostic push
@@ -106,14 +68,7 @@ class Service final : public wire::Dovetail::Server {
                          std::min(name.size(), kClientNameBytesMax));
     edge_name_ = EdgeName(gate_->identity(), *owed_);
     NoteContact({});
-    Hello hello = serving_.backend.hello;
-    hello.epoch = serving_.backend.ring().epoch;
-    if (serving_.backend.time_ms) hello.time_ms = serving_.backend.time_ms();
-    hello.own_time_ms = static_cast<uint64_t>(absl::ToUnixMillis(absl::Now()));
-    if (context.getParams().getEdge() && serving_.backend.edge_info) {
-      owed_->edge_info = serving_.backend.edge_info();
-      hello.edge = gate_->VisiblePartOf(*owed_->edge_info);
-    }
+    const Hello hello = NewHello(context.getParams().getEdge());
     EncodeHello(hello, context.getResults());
     // Writes that wait for a lookup belong to the previous session.
     return lookups_.InOrder({}, [this, context](const Memberships&) mutable {
@@ -353,6 +308,21 @@ class Service final : public wire::Dovetail::Server {
   }
 
  private:
+  Hello NewHello(bool is_for_edge) {
+    const RpcServer::Backend& backend = serving_.backend;
+    Hello hello = backend.hello;
+    hello.epoch = backend.ring().epoch;
+    if (backend.time_ms) hello.time_ms = backend.time_ms();
+    hello.own_time_ms = WallMs();
+    if (!backend.edge_info) return hello;
+    const auto info = backend.edge_info();
+    if (info->origin && !info->provisional)
+      hello.origin = info->origin->History();
+    if (is_for_edge)
+      hello.edge = gate_->VisiblePartOf(*(owed_->edge_info = info));
+    return hello;
+  }
+
   void NoteContact(absl::Span<const ClientResult> results) {
     if (!edge_name_.empty())
       serving_.edges.OnContact(edge_name_, owed_->address, WallMs(), results);
@@ -507,13 +477,14 @@ class Service final : public wire::Dovetail::Server {
     if (share_->is_user()) ChargeUploads(*decoded, bytes);
     if (limited_) Charge({.operations = OperationsIn(*decoded)});
     const SetChoices sets = gate_->SetsFor(*decoded);
-    return lookups_
-        .InOrder(sets,
-                 [this, context, theirs, call = *std::move(decoded)](
-                     const Memberships& known) mutable {
-                   return RunExecute(gate_->Pass(std::move(call), known),
-                                     context, theirs);
-                 })
+    SetChoices guards = gate_->GuardsOf(*decoded);
+    auto run = [this, context, theirs,
+                call = *std::move(decoded)](const Memberships& known) mutable {
+      return RunExecute(gate_->Pass(std::move(call), known), context, theirs);
+    };
+    return (guards.empty()
+                ? lookups_.InOrder(sets, kj::mv(run))
+                : lookups_.InOrderGuarded(sets, std::move(guards), kj::mv(run)))
         .attach(Counted());
   }
 

@@ -124,6 +124,7 @@ struct ClusterView {
   autopilot @20 :AutopilotStatus;  # null: off
   regionalGaps @21 :Data;  # of the ring in `votingConfig`; empty: none
   restoring @22 :List(Text);  # the clusters whose backups are being restored
+  ruleFaults @23 :List(Text);  # permission rules that give more than they seem to
 }
 
 # Meanings in replica/cluster/autopilot_config.h.
@@ -196,6 +197,7 @@ struct HealthReport {
   safety @23 :SafetyReport;  # null before release 0.3.0
   tokenKeys @24 :TokenKeys;  # null without a web port, and from earlier nodes
   restoring @25 :Bool;
+  schemaFault @26 :Text;
 
   struct Lag {
     node @0 :UInt64;
@@ -458,6 +460,10 @@ struct RightsRequest {
     grant @1 :RightsRule;   # these rights are added
     revoke @2 :RightsRule;  # or taken away
   }
+  # As in RightsChange. Nodes before release 0.5.0 ignore them.
+  isShared @3 :Bool;
+  isExact @4 :Bool;
+  lastsMs @5 :UInt64;
 }
 
 # Meanings in replica/access/rights.h.

@@ -459,6 +459,8 @@ void EncodeHello(const Hello& hello, wire::HelloReply::Builder out) {
   out.setTimeMs(hello.time_ms);
   out.setOwnTimeMs(hello.own_time_ms);
   out.setOrdersWrites(hello.orders_writes);
+  auto origin = out.initOriginIds(Size(hello.origin.size()));
+  for (unsigned i = 0; const uint64_t id : hello.origin) origin.set(i++, id);
   if (!hello.edge) return;
   auto edge = out.initEdge();
   edge.setCluster(AsText(hello.edge->cluster));

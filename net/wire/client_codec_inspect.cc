@@ -42,6 +42,7 @@ replica::ShardStats DecodeStats(wire::ShardStats::Reader in) {
 absl::StatusOr<Hello> DecodeHello(wire::HelloReply::Reader in) {
   return Guarded([&]() -> absl::StatusOr<Hello> {
     Hello out;
+    for (const uint64_t id : in.getOriginIds()) out.origin.insert(id);
     out.protocol_version = in.getProtocolVersion();
     out.oldest_protocol_version = in.getOldestProtocolVersion();
     out.server = AsString(in.getServer());

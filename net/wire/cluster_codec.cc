@@ -269,6 +269,8 @@ void EncodeClusterView(const ClusterView& view,
   EncodeNames(view.pending_features,
               out.initPendingFeatures(Size(view.pending_features.size())));
   EncodeNames(view.restoring, out.initRestoring(Size(view.restoring.size())));
+  EncodeNames(view.rule_faults,
+              out.initRuleFaults(Size(view.rule_faults.size())));
   out.setUpgradeBlockedBy(AsText(view.upgrade_blocked_by));
   EncodeNames(view.plain_clients,
               out.initPlainClients(Size(view.plain_clients.size())));
@@ -315,6 +317,8 @@ absl::StatusOr<ClusterView> DecodeClusterView(wire::ClusterView::Reader in) {
     }
     for (const auto name : in.getRestoring())
       view.restoring.push_back(AsString(name));
+    for (const auto fault : in.getRuleFaults())
+      view.rule_faults.push_back(AsString(fault));
     view.upgrade_blocked_by = AsString(in.getUpgradeBlockedBy());
     for (const auto client : in.getPlainClients()) {
       view.plain_clients.push_back(AsString(client));

@@ -118,6 +118,9 @@ struct HelloReply {
   edge @8 :EdgeInfo;  # null unless asked for, and from earlier releases
   ownTimeMs @9 :UInt64;  # by the node's own clock; 0 from earlier releases
   ordersWrites @10 :Bool;  # as `execute` says; false from earlier releases
+  # The IDs of the cluster and of those restored into it. Empty in a cluster that
+  # is still forming, and from earlier releases.
+  originIds @11 :List(UInt64);
 }
 
 struct EdgeInfo {

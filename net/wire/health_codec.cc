@@ -107,6 +107,8 @@ void EncodeHealth(const HealthReport& report, wire::HealthReport::Builder out) {
   out.setLastBackupMs(report.last_backup_ms);
   out.setQuarantined(report.quarantined);
   out.setRestoring(report.restoring);
+  if (!report.schema_fault.empty())
+    out.setSchemaFault(AsText(report.schema_fault));
   out.setExpiryHeldBack(report.expiry_held_back);
   out.setTransfers(report.transfers);
   out.setTransfersLeftMs(report.transfers_left_ms);
@@ -144,6 +146,7 @@ absl::StatusOr<HealthReport> DecodeHealth(wire::HealthReport::Reader in) {
   report.last_backup_ms = in.getLastBackupMs();
   report.quarantined = in.getQuarantined();
   report.restoring = in.getRestoring();
+  report.schema_fault = AsString(in.getSchemaFault());
   report.expiry_held_back = in.getExpiryHeldBack();
   report.transfers = in.getTransfers();
   report.transfers_left_ms = in.getTransfersLeftMs();

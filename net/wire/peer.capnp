@@ -258,6 +258,7 @@ struct PeerMessage {
       # the one with the number `after`, unless that is 0.
       pipeline @148 :UInt64;
       after @149 :UInt64;
+      guards @151 :List(List(Object));  # only with `protocol-5`
     }
     forwarded :group {
       ticket @51 :ReadTicket;

@@ -113,6 +113,14 @@ void Encode(const crdt::ObjectId& object, peer_wire::Object::Builder out) {
   out.setType(static_cast<uint8_t>(object.type));
 }
 
+void Encode(const std::vector<replica::MemberGuard>& guards,
+            capnp::List<capnp::List<peer_wire::Object>>::Builder out) {
+  for (unsigned i = 0; i < out.size(); ++i) {
+    auto sets = out.init(i, Size(guards[i].size()));
+    for (unsigned j = 0; j < sets.size(); ++j) Encode(guards[i][j], sets[j]);
+  }
+}
+
 // Some type whose leaves carry this payload, so that a page can be decoded by
 // who does not know the object it is of.
 crdt::Type TypeOfPayload(const crdt::Payload& payload) {
@@ -375,6 +383,8 @@ struct BodyEncoder {
       body.setPipeline(write->pipeline);
       body.setAfter(m.after);
       if (!write->subject.empty()) body.setSubject(AsData(write->subject));
+      if (!write->guards.empty())
+        Encode(write->guards, body.initGuards(Size(write->guards.size())));
     }
     const ClientOperation operation = std::visit(
         [](const auto& request) { return ClientOperation(request); }, m.body);

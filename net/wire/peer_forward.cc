@@ -38,6 +38,16 @@ absl::StatusOr<replica::Forward> DecodeForward(
     DOVETAIL_ASSIGN_OR_RETURN(
         write->subject,
         DecodeBytes(in.getSubject(), "a subject", crdt::kKeyBytesMax));
+    for (const auto sets : in.getGuards()) {
+      if (sets.size() == 0) return Malformed("a guard must name a set");
+      replica::MemberGuard& guard = write->guards.emplace_back();
+      for (const auto set : sets) {
+        DOVETAIL_ASSIGN_OR_RETURN(crdt::ObjectId object,
+                                  peer_parts::DecodeObject(set));
+        DOVETAIL_RETURN_IF_ERROR(crdt::ValidateTarget(object, {}));
+        guard.push_back(std::move(object));
+      }
+    }
   }
   forward.options = call.options;
   forward.body = std::move(operation);

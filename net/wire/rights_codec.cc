@@ -34,14 +34,14 @@ RightsRule DecodeRule(wire::RightsRule::Reader in) {
       in.getRights()};
 }
 
-absl::StatusOr<RightsRequest> DecodeChange(wire::RightsRule::Reader in,
-                                           bool give) {
-  RightsRule rule = DecodeRule(in);
+absl::StatusOr<RightsRequest> DecodeChange(wire::RightsRequest::Reader in) {
+  RightsRule rule = DecodeRule(in.isGrant() ? in.getGrant() : in.getRevoke());
   if (rule.rights == 0) {
     return absl::InvalidArgumentError(absl::StrCat(
         "unknown permissions ", rule.rights, " (a newer version?)"));
   }
-  return RightsChange{std::move(rule.place), rule.rights, give};
+  return RightsChange{std::move(rule.place), rule.rights,     in.isGrant(),
+                      in.getIsShared(),      in.getIsExact(), in.getLastsMs()};
 }
 
 }  // namespace
@@ -52,6 +52,9 @@ void EncodeRightsRequest(const RightsRequest& request,
   if (change == nullptr) return out.setList();
   EncodeRule(change->place, change->rights,
              change->give ? out.initGrant() : out.initRevoke());
+  out.setIsShared(change->is_shared);
+  out.setIsExact(change->is_exact);
+  out.setLastsMs(change->lasts_ms);
 }
 
 absl::StatusOr<RightsRequest> DecodeRightsRequest(
@@ -61,9 +64,8 @@ absl::StatusOr<RightsRequest> DecodeRightsRequest(
       case wire::RightsRequest::LIST:
         return ListRights();
       case wire::RightsRequest::GRANT:
-        return DecodeChange(in.getGrant(), true);
       case wire::RightsRequest::REVOKE:
-        return DecodeChange(in.getRevoke(), false);
+        return DecodeChange(in);
     }
     return absl::InvalidArgumentError("unknown permissions request");
   });

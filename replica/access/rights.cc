@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "absl/strings/match.h"
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
@@ -90,6 +91,26 @@ absl::StatusOr<RightsMask> ParseRights(absl::string_view text) {
 
 bool IsAboutUsers(const RightsPlace& place) {
   return absl::StartsWith(place.who, kUserPrefix);
+}
+
+TemplateParts PartsOf(const RightsPlace& place) {
+  if (!IsAboutUsers(place)) return {place.prefix, std::nullopt};
+  return SplitCondition(place.prefix);
+}
+
+uint64_t EndOfDenial(const RightsPlace& place) {
+  uint64_t ms = 0;
+  return place.bucket.empty() && absl::SimpleAtoi(place.prefix, &ms) ? ms : 0;
+}
+
+bool IsNamedSet(const std::vector<RightsRule>& rules, absl::string_view bucket,
+                absl::string_view key) {
+  const absl::string_view name = key.substr(key.find('}') + 1);
+  return std::ranges::any_of(rules, [&](const RightsRule& rule) {
+    return rule.rights != 0 &&
+           (rule.place.bucket == bucket || rule.place.bucket == "*") &&
+           PartsOf(rule.place).set == name;
+  });
 }
 
 bool NeedsSharing(const RightsPlace& place) {

@@ -54,6 +54,7 @@ inline constexpr size_t kUserRuleBytesMax = 584;
 struct RightsPlace {
   std::string who;
   std::string bucket;  // empty: this is whether `who` may connect at all
+  // Without a bucket: empty, or when the denial ends, in decimal Unix ms.
   std::string prefix;
   friend auto operator<=>(const RightsPlace&, const RightsPlace&) = default;
 };
@@ -69,11 +70,25 @@ struct RightsRule {
   friend bool operator==(const RightsRule&, const RightsRule&) = default;
 };
 
-// A change of one rule: these are added or taken away.
+// Its keys and its condition. Only the prefix of a user rule can have one.
+TemplateParts PartsOf(const RightsPlace& place);
+// Zero unless it is a denial that ends.
+uint64_t EndOfDenial(const RightsPlace& place);
+inline bool HasEnded(const RightsPlace& place, uint64_t wall_ms) {
+  return EndOfDenial(place) != 0 && EndOfDenial(place) <= wall_ms;
+}
+// Whether the condition of any rule names the rwset with that key.
+bool IsNamedSet(const std::vector<RightsRule>& rules, absl::string_view bucket,
+                absl::string_view key);
+
+// These are added to one rule, or taken from all rules within its place.
 struct RightsChange {
   RightsPlace place;
   RightsMask rights = 0;
   bool give = true;
+  bool is_shared = false;  // a grant: users are meant to reach the same keys
+  bool is_exact = false;   // a revocation: other rules are to stay as they are
+  uint64_t lasts_ms = 0;   // a denial; 0: until it is lifted
   friend bool operator==(const RightsChange&, const RightsChange&) = default;
 };
 

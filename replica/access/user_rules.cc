@@ -207,13 +207,53 @@ bool MatchesTemplate(absl::string_view prefix, const Claims& claims,
   return Matches(prefix, has, key);
 }
 
-bool CoversOwnSet(absl::string_view prefix) {
-  const auto [keys, set] = SplitCondition(prefix);
+bool CoversSetOf(absl::string_view prefix, absl::string_view other) {
+  const absl::string_view keys = SplitCondition(prefix).keys;
+  const std::optional<absl::string_view> set = SplitCondition(other).set;
   const std::optional<absl::string_view> rest = After(Kind::kWildcard, keys);
   if (!set || !rest) return false;
+  const size_t fixed = std::min(keys.find('$'), other.find('$'));
   const std::string key = absl::StrCat("}", *set);
-  return Matches(*rest, AnyClaim, key) &&
+  return keys.substr(0, fixed) == other.substr(0, fixed) &&
+         Matches(*rest, AnyClaim, key) &&
          *rest != absl::StrReplaceAll(key, {{"$", "$$"}});
+}
+
+bool IncludesTemplate(absl::string_view wide, absl::string_view narrow) {
+  while (!wide.empty()) {
+    if (narrow.empty()) return false;
+    const Token wanted = ConsumeToken(wide);
+    const Token given = ConsumeToken(narrow);
+    if (wanted.kind != Kind::kWildcard) {
+      if (wanted.kind != given.kind || wanted.text != given.text) return false;
+      continue;
+    }
+    if (given.text == "}") return false;
+    while (!narrow.empty() && narrow.front() != '}') ConsumeToken(narrow);
+  }
+  return true;
+}
+
+bool MayShareKeys(absl::string_view prefix, absl::string_view fixed) {
+  const std::string expansion = absl::StrReplaceAll(fixed, {{"$$", "$"}});
+  absl::string_view key = expansion;
+  while (!prefix.empty() && !key.empty()) {
+    if (!ConsumeMatch(ConsumeToken(prefix), AnyClaim, key)) return false;
+  }
+  return true;
+}
+
+std::string WithSubject(absl::string_view prefix, absl::string_view subject) {
+  std::string result;
+  while (!prefix.empty()) {
+    const absl::string_view before = prefix;
+    const Token token = ConsumeToken(prefix);
+    absl::StrAppend(&result,
+                    token.kind == Kind::kClaim && token.text == "sub"
+                        ? subject
+                        : before.substr(0, before.size() - prefix.size()));
+  }
+  return result;
 }
 
 bool ReachesTagsOf(absl::string_view prefix, absl::string_view other) {

@@ -49,8 +49,17 @@ bool HasTagWildcard(absl::string_view prefix);
 // Whether `key` begins with any expansion of `prefix`. Never with a condition.
 bool MatchesTemplate(absl::string_view prefix, const Claims& claims,
                      absl::string_view key);
-// Whether the prefix of a conditional rule includes its set without naming it.
-bool CoversOwnSet(absl::string_view prefix);
+// Whether `prefix` has $*, and includes the set of the conditional rule `other`
+// without naming it.
+bool CoversSetOf(absl::string_view prefix, absl::string_view other);
+// These take templates without a condition.
+// Whether `wide` has all keys of `narrow`, for every user.
+bool IncludesTemplate(absl::string_view wide, absl::string_view narrow);
+// Whether `prefix` may have a key that begins with the expansion of `fixed`,
+// which has no claim and no $*.
+bool MayShareKeys(absl::string_view prefix, absl::string_view fixed);
+// With an encoded subject in place of $sub.
+std::string WithSubject(absl::string_view prefix, absl::string_view subject);
 // Whether a claim or `$*` at the start of the tag of `prefix` can take the
 // place of the fixed text that sets the tags of `other` apart.
 bool ReachesTagsOf(absl::string_view prefix, absl::string_view other);

@@ -545,8 +545,8 @@ absl::Status Cluster::ChangeSchema(const SchemaRequest& request,
   if (request.change == SchemaChange::kDrop) {
     DOVETAIL_RETURN_IF_ERROR(table.Drop(request.schema));
   } else {
-    DOVETAIL_RETURN_IF_ERROR(
-        crdt::JsonSchema::Parse(request.schema.text, CompileWithRe2).status());
+    DOVETAIL_RETURN_IF_ERROR(CheckNewSchema(
+        request.schema.text, !CheckSupported({Feature::kProtocol5}).ok()));
     DOVETAIL_RETURN_IF_ERROR(
         table.Set(AuthorFor(table.seen()).id, wall_ms, request.schema));
   }
@@ -563,6 +563,8 @@ absl::Status Cluster::ChangeRights(const RightsChange& change, uint64_t wall_ms,
   if (change.give && HasBackup(change.rights) &&
       !told_features_.Has(Feature::kBackupPermission))
     return NotEnabledYet("rules with `backup`");
+  if (change.lasts_ms != 0)
+    DOVETAIL_RETURN_IF_ERROR(CheckSupported({Feature::kProtocol5}));
   DOVETAIL_RETURN_IF_ERROR(config_.rights.Change(
       AuthorFor(config_.rights.seen()).id, wall_ms, change));
   OnChanged(/*new_ring=*/false, std::nullopt, now);

@@ -187,10 +187,13 @@ class Cluster {
   // Errors: of IndexTable; FailedPrecondition without kQueries.
   absl::Status ChangeIndex(const IndexRequest& request, uint64_t wall_ms,
                            absl::Duration now);
-  // Errors: of JsonSchema::Parse and SchemaTable; FailedPrecondition before
+  // Errors: of CheckNewSchema and SchemaTable; FailedPrecondition before
   // Feature::kSchemas.
   absl::Status ChangeSchema(const SchemaRequest& request, uint64_t wall_ms,
                             absl::Duration now);
+
+  // Why this node cannot enforce one of them; empty if it can enforce all.
+  const std::string& schema_fault() const { return settings_.schema_fault(); }
 
   // Errors: of RightsTable::Change; nothing has changed.
   absl::Status ChangeRights(const RightsChange& change, uint64_t wall_ms,

@@ -9,6 +9,7 @@
 #include <variant>
 #include <vector>
 
+#include "crdt/json/schema.h"
 #include "replica/access/rights.h"
 #include "replica/bucket_properties.h"
 #include "replica/cluster/cluster_config.h"
@@ -89,13 +90,19 @@ class SettingsNotifier {
   // Appends an event for each that differs from the last call.
   void Notify(const ClusterConfig& config,
               std::vector<ClusterEvent::Any>& events);
+  const std::string& schema_fault() const { return schema_fault_; }
 
  private:
+  // Compiles those that are new.
+  void SetSchemas(std::vector<SchemaDefinition> all,
+                  std::vector<ClusterEvent::Any>& events);
+
   std::shared_ptr<const BucketDefaults> buckets_ =
       std::make_shared<const BucketDefaults>();
-  // Compiled once for each change.
   std::vector<SchemaDefinition> schema_definitions_;
   std::map<std::string, std::shared_ptr<const BucketSchemas>> schemas_;
+  std::map<std::string, crdt::JsonSchema> compiled_;  // by their text
+  std::string schema_fault_;
   std::optional<std::vector<IndexDefinition>> indexes_;
   std::vector<RightsRule> rights_;
   bool paused_ = false;

@@ -3,33 +3,19 @@
 #include <algorithm>
 #include <optional>
 #include <string>
+#include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "crdt/check.h"
 #include "crdt/hooks.h"
 #include "crdt/limits.h"
+#include "replica/access/rule_checks.h"
 
 namespace dovetail::replica {
 namespace {
 
 // Three lengths, a stamp, the rights.
 constexpr size_t kRecordBytesMin = 3 + 1 + 8 + 1;
-
-absl::Status CheckUserGrant(const RightsChange& change) {
-  if ((change.rights & kAllRights & ~kUserRights) != 0) {
-    return absl::InvalidArgumentError(
-        "end users can have only the permissions read, write, delete and list");
-  }
-  constexpr RightsMask kChanges = static_cast<RightsMask>(Right::kWrite) |
-                                  static_cast<RightsMask>(Right::kDelete);
-  if ((change.rights & kChanges) != 0 && CoversOwnSet(change.place.prefix)) {
-    return absl::InvalidArgumentError(
-        "this rule would let members change the set that admits them; use a "
-        "longer prefix, such as {l:$*}item/. To let members invite and remove "
-        "each other, grant a prefix that ends with the name of the set");
-  }
-  return absl::OkStatus();
-}
 
 // What a place has before anybody says anything.
 RightsMask RightsAtFirst(const RightsPlace& place) {
@@ -70,16 +56,17 @@ bool RightsTable::GrantsBackups() const {
 }
 
 void RightsTable::DropPlace(const RightsPlace& place) {
-  std::erase_if(records_, [&](const auto& record) {
-    return record.first.first == place;
-  });
+  auto at = records_.lower_bound({place, Stamp()});
+  while (at != records_.end() && at->first.first == place)
+    at = records_.erase(at);
 }
 
-bool RightsTable::DropSpent() {
+bool RightsTable::DropSpent(
+    absl::FunctionRef<bool(const RightsPlace&)> is_candidate) {
   std::optional<Key> oldest;
   for (auto at = records_.begin(); at != records_.end();) {
     const RightsPlace& place = at->first.first;
-    bool spent = true;
+    bool spent = is_candidate(place);
     Key last;
     for (; at != records_.end() && at->first.first == place; ++at) {
       spent = spent && at->second == RightsAtFirst(place);
@@ -91,41 +78,85 @@ bool RightsTable::DropSpent() {
   return oldest.has_value();
 }
 
+absl::Status RightsTable::MakeRoom(const RightsPlace& place) {
+  const bool is_denial = place.bucket.empty();
+  const auto is_same_kind = [is_denial](const RightsPlace& other) {
+    return other.bucket.empty() == is_denial;
+  };
+  const auto count =
+      std::ranges::count_if(Rules(), is_same_kind, &RightsRule::place);
+  const bool is_kind_full =
+      std::cmp_greater_equal(count, is_denial ? kDenialsMax : kRightsMax);
+  if (!is_kind_full && records_.size() < kRightsRecordsMax)
+    return absl::OkStatus();
+  if (DropSpent([&](const RightsPlace& other) {
+        return !is_kind_full || is_same_kind(other);
+      }))
+    return absl::OkStatus();
+  if (is_kind_full && !is_denial) {
+    return absl::ResourceExhaustedError(absl::StrCat(
+        "there are ", count, " rules, which is the limit (kRightsMax)"));
+  }
+  return absl::ResourceExhaustedError(absl::StrCat(
+      is_kind_full ? absl::StrCat("there are ", count,
+                                  " denials, which is the limit (kDenialsMax)")
+                   : absl::StrCat("there are ", records_.size(),
+                                  " rules and denials, which is the limit "
+                                  "(kRightsRecordsMax)"),
+      "; admit those whose tokens or certificates have expired, and let new "
+      "denials end by themselves with `deny --for`"));
+}
+
+absl::StatusOr<std::vector<RightsRule>> RightsTable::Plan(
+    uint64_t wall_ms, const RightsChange& change) const {
+  const std::vector<RightsRule> rules = Rules();
+  RightsRule rule{change.place, change.rights};
+  if (change.place.bucket.empty()) {
+    if (change.give)
+      DOVETAIL_RETURN_IF_ERROR(
+          CheckAdmission(change.place.who, rules, wall_ms));
+    rule = {{change.place.who, "", ""},
+            change.give ? RightsAtFirst(change.place) : RightsMask{0}};
+    if (!change.give && change.lasts_ms != 0)
+      rule.place.prefix =
+          absl::StrCat(wall_ms + std::min(change.lasts_ms, kWallMsMax));
+    return std::vector{rule};
+  }
+  if (!change.give) return PlanRevocation(change, rules);
+  DOVETAIL_RETURN_IF_ERROR(CheckGrant(change, rules));
+  const auto old = std::ranges::find(rules, change.place, &RightsRule::place);
+  if (old != rules.end()) rule.rights |= old->rights;
+  return std::vector{rule};
+}
+
 absl::Status RightsTable::Change(NodeId node, uint64_t wall_ms,
                                  const RightsChange& change) {
   DOVETAIL_RETURN_IF_ERROR(CheckRightsPlace(change.place));
-  if (change.give && IsAboutUsers(change.place))
-    DOVETAIL_RETURN_IF_ERROR(CheckUserGrant(change));
-  if (change.give && HasBackup(change.rights) &&
-      (IsAboutUsers(change.place) || change.place.bucket != "*" ||
-       !change.place.prefix.empty())) {
-    return absl::InvalidArgumentError(
-        "a backup has all buckets, so `backup` can be granted only on '*', "
-        "without a prefix, and not to end users");
-  }
-  RightsMask rights = RightsAtFirst(change.place);
-  const std::vector<RightsRule> rules = Rules();
-  const auto rule = std::find_if(
-      rules.begin(), rules.end(),
-      [&](const RightsRule& one) { return one.place == change.place; });
-  if (rule != rules.end()) rights = rule->rights;
+  DOVETAIL_ASSIGN_OR_RETURN(const std::vector<RightsRule> planned,
+                            Plan(wall_ms, change));
   DOVETAIL_ASSIGN_OR_RETURN(const Stamp stamp, seen_.Next(node, wall_ms));
-  if (rule == rules.end() && rules.size() >= kRightsMax && !DropSpent()) {
-    // Grants must not use up the room for the answer to a stolen token.
-    if (change.give || records_.size() >= kRightsRecordsMax) {
-      return absl::ResourceExhaustedError(absl::StrCat(
-          "there are ", rules.size(), " rules, which is the limit (",
-          change.give ? "kRightsMax" : "kRightsRecordsMax", ")"));
+  RightsTable changed = *this;
+  std::erase_if(changed.records_, [&](const auto& record) {
+    const RightsPlace& place = record.first.first;
+    const bool is_replaced = place.bucket.empty() &&
+                             change.place.bucket.empty() &&
+                             place.who == change.place.who;
+    return is_replaced || HasEnded(place, wall_ms);
+  });
+  for (const RightsRule& rule : planned) {
+    const size_t before = changed.records_.size();
+    changed.DropPlace(rule.place);
+    if (changed.records_.size() == before) {
+      const absl::Status room = changed.MakeRoom(rule.place);
+      // A full table must not stop a revocation. This record would only have
+      // overruled a concurrent grant.
+      if (!room.ok() && rule.rights == RightsAtFirst(rule.place)) continue;
+      DOVETAIL_RETURN_IF_ERROR(room);
     }
+    changed.records_.emplace(Key{rule.place, stamp}, rule.rights);
   }
-  DropPlace(change.place);
-  auto mask = static_cast<RightsMask>(change.give ? rights | change.rights
-                                                  : rights & ~change.rights);
-  // Who revokes `all` means to leave no way to the data.
-  if (!change.give && (change.rights & kAllRights) == kAllRights)
-    mask &= static_cast<RightsMask>(~static_cast<RightsMask>(Right::kBackup));
-  records_.emplace(Key{change.place, stamp}, mask);
-  seen_.Add(stamp);
+  changed.seen_.Add(stamp);
+  *this = std::move(changed);
   return absl::OkStatus();
 }
 

@@ -16,7 +16,9 @@
 #include <utility>
 #include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
+#include "absl/status/statusor.h"
 #include "crdt/codec.h"
 #include "replica/access/rights.h"
 #include "replica/cluster/seen_stamps.h"
@@ -25,9 +27,11 @@
 
 namespace dovetail::replica {
 
-inline constexpr size_t kRightsMax = 1024;  // rules
-// With what was made apart at the same time.
+inline constexpr size_t kRightsMax = 1024;  // rules that grant
+// With denials, and with what was made apart at the same time.
 inline constexpr size_t kRightsRecordsMax = 2 * kRightsMax;
+// The rest is kept for grants.
+inline constexpr size_t kDenialsMax = kRightsRecordsMax - 256;
 
 class RightsTable {
  public:
@@ -35,7 +39,8 @@ class RightsTable {
   using Records = std::map<Key, RightsMask>;
 
   // At `node`, whose clock says `wall_ms`. Errors, and nothing has changed: of
-  // CheckRightsPlace, ResourceExhausted (kRightsMax, kMembersMax nodes).
+  // CheckRightsPlace and rule_checks.h; ResourceExhausted (the limits above,
+  // kMembersMax nodes).
   absl::Status Change(NodeId node, uint64_t wall_ms,
                       const RightsChange& change);
   // Beyond kRightsRecordsMax whole rules are dropped, denials last.
@@ -63,9 +68,14 @@ class RightsTable {
   friend void AppendRights(crdt::Writer& out, const RightsTable& table);
   friend RightsTable ReadRights(crdt::Reader& in);
   void DropPlace(const RightsPlace& place);
-  // Drops the rule that gives nothing, and denies nothing, for longest. False:
-  // there is none.
-  bool DropSpent();
+  // The rules that `change` leaves in place of those that it concerns.
+  absl::StatusOr<std::vector<RightsRule>> Plan(
+      uint64_t wall_ms, const RightsChange& change) const;
+  // Drops the oldest of these places whose rule gives and denies nothing.
+  // False: there is none.
+  bool DropSpent(absl::FunctionRef<bool(const RightsPlace&)> is_candidate);
+  // For a rule at a new place.
+  absl::Status MakeRoom(const RightsPlace& place);
 
   Records records_;
   SeenStamps seen_;

@@ -10,9 +10,11 @@
 #include "crdt/limits.h"
 #include "crdt/wide_leaf.h"
 #include "replica/conditions/intent.h"
+#include "replica/conditions/member_guard.h"
 #include "replica/partition/documents.h"
 #include "replica/partition/schema_guard.h"
 #include "replica/partition/write_times.h"
+#include "replica/requests/offline_write.h"
 
 namespace dovetail::replica {
 namespace {
@@ -69,6 +71,42 @@ MutateOutcome OutcomeOf(const crdt::SessionDelta& built) {
 
 }  // namespace
 
+class BatchPlanner::PlannedCorrections final : public Corrections {
+ public:
+  PlannedCorrections(BatchPlanner& planner, const WriteRequest& write)
+      : planner_(planner), write_(write) {}
+
+ private:
+  absl::Status ApplyAs(AuthorId author,
+                       absl::Span<const crdt::Operation> operations) override {
+    Partition& partition = planner_.partition_;
+    if (author != AuthorId::kTrusted)
+      DOVETAIL_RETURN_IF_ERROR(planner_.CheckTokens(write_, operations));
+    DOVETAIL_ASSIGN_OR_RETURN(crdt::SessionDelta built,
+                              planner_.Build(operations, /*times_ahead=*/true));
+    const SchemaContext schemas{planner_.clock_.buckets, write_.subject,
+                                write_.search, /*spares=*/true};
+    DOVETAIL_RETURN_IF_ERROR(
+        SchemaGuard(partition, schemas, author).Check(operations, built.delta));
+    if (!built.delta) return absl::OkStatus();
+    DOVETAIL_RETURN_IF_ERROR(
+        partition.StampWrites(operations, *built.delta, {.times_ahead = true}));
+    DOVETAIL_RETURN_IF_ERROR(
+        partition.CheckTokenRoom(operations, *built.delta, author));
+    return planner_.Add(*built.delta, built.delta->Encode());
+  }
+
+  // The planner has done that before it checked the guards.
+  absl::StatusOr<std::optional<MutateOutcome>> RemoveExpired(
+      absl::Span<const crdt::Operation> /*operations*/,
+      ExpiryClock /*clock*/) override {
+    return std::nullopt;
+  }
+
+  BatchPlanner& planner_;
+  const WriteRequest& write_;
+};
+
 BatchPlanner::BatchPlanner(Partition& partition, crdt::Dot& next_event,
                            ExpiryClock clock, Stamp stamp)
     : partition_(partition),
@@ -100,7 +138,7 @@ absl::StatusOr<std::optional<MutateOutcome>> BatchPlanner::TryPlan(
     const auto its_stamp = [&](crdt::Timestamp) { return write.id->stamp; };
     DOVETAIL_ASSIGN_OR_RETURN(
         built, crdt::BuildSessionDelta(write.operations, *write.id, its_stamp,
-                                       Partition::EffortOf(write.author)));
+                                       crdt::Effort::kLimited));
   }
   if (built.delta) {
     const crdt::DotRun& events = built.delta->events;
@@ -108,11 +146,18 @@ absl::StatusOr<std::optional<MutateOutcome>> BatchPlanner::TryPlan(
     DOVETAIL_ASSIGN_OR_RETURN(const bool is_retry,
                               partition_.applied().Intersects(events));
     if (is_retry && !DOVETAIL_MUTANT("conditions: a retry is checked again"))
-      return Repeat(built);
+      return write.offline ? PlanUpload(write, built) : Repeat(built);
   }
   DOVETAIL_ASSIGN_OR_RETURN(const bool removed,
                             RemoveExpired(write.operations));
   if (!removed) return std::nullopt;
+  DOVETAIL_RETURN_IF_ERROR(
+      CheckGuards(partition_.rows().objects(), write, clock_.now_ms));
+  DOVETAIL_RETURN_IF_ERROR(CheckTokens(write, write.operations));
+  if (write.offline) {
+    if (built.delta && IsFullFor(built.delta->Encode())) return std::nullopt;
+    return PlanUpload(write, built);
+  }
   DOVETAIL_RETURN_IF_ERROR(crdt::CheckConditions(
       partition_.rows().objects(), write.operations, clock_.now_ms));
   if (!write.id) {
@@ -122,7 +167,7 @@ absl::StatusOr<std::optional<MutateOutcome>> BatchPlanner::TryPlan(
     for (crdt::Operation& never :
          partition_.NeversFor(write.operations, clock_, write.author))
       operations.push_back(std::move(never));
-    DOVETAIL_ASSIGN_OR_RETURN(built, Build(operations, write.author));
+    DOVETAIL_ASSIGN_OR_RETURN(built, Build(operations));
     built.not_observed.resize(write.operations.size());
   }
   if (!built.delta) return OutcomeOf(built);
@@ -135,10 +180,8 @@ absl::StatusOr<std::optional<MutateOutcome>> BatchPlanner::TryPlan(
   DOVETAIL_RETURN_IF_ERROR(
       partition_.StampWrites(write.operations, *built.delta, clock_));
   MutateOutcome outcome = OutcomeOf(built);
-  // Its default TTLs take at most as much again.
   const std::string& encoded = outcome.minted->delta;
-  if (bytes_ > 0 && bytes_ + 2 * encoded.size() > kIntentDeltaBytesMax)
-    return std::nullopt;
+  if (IsFullFor(encoded)) return std::nullopt;
   DOVETAIL_RETURN_IF_ERROR(CheckRoom(write, *built.delta));
   const size_t before = deltas_.size();
   const absl::Status added = AddWithDefaultTtls(*built.delta, encoded, times);
@@ -146,6 +189,63 @@ absl::StatusOr<std::optional<MutateOutcome>> BatchPlanner::TryPlan(
   deltas_.resize(before);
   is_closed_ = true;  // the rows may show a part of it
   return added;
+}
+
+absl::Status BatchPlanner::CheckTokens(
+    const WriteRequest& write,
+    absl::Span<const crdt::Operation> operations) const {
+  return CheckGuardedTokens(write, operations, [this](crdt::Dot dot) {
+    return events_.Contains(dot) || partition_.applied().Covers(dot);
+  });
+}
+
+bool BatchPlanner::IsFullFor(const std::string& encoded) const {
+  // Its default TTLs take at most as much again.
+  return bytes_ > 0 && bytes_ + 2 * encoded.size() > kIntentDeltaBytesMax;
+}
+
+absl::StatusOr<MutateOutcome> BatchPlanner::PlanUpload(
+    const WriteRequest& write, const crdt::SessionDelta& built) {
+  OfflineInfo info = *write.offline;
+  std::erase_if(info.predecessors,
+                [this](crdt::Dot dot) { return events_.Contains(dot); });
+  const Upload upload{write.operations, *write.id, info, false, write.author};
+  PlannedCorrections corrections(*this, write);
+  const size_t before = deltas_.size();
+  absl::StatusOr<MutateOutcome> outcome =
+      OfflineWrite(partition_, clock_, upload, corrections)
+          .Run([&](const ExpiryClock& clock) {
+            return AddUpload(write, built, clock);
+          });
+  if (!outcome.ok() && deltas_.size() > before) {
+    deltas_.resize(before);
+    is_closed_ = true;  // the rows show a part of it
+  }
+  return outcome;
+}
+
+absl::StatusOr<MutateOutcome> BatchPlanner::AddUpload(
+    const WriteRequest& write, crdt::SessionDelta built,
+    const ExpiryClock& clock) {
+  if (!built.delta) return OutcomeOf(built);
+  DOVETAIL_ASSIGN_OR_RETURN(
+      std::vector<uint32_t> lost,
+      partition_.FindLostEntries(*built.delta, LostEdits::kReport));
+  DOVETAIL_ASSIGN_OR_RETURN(
+      const bool is_retry,
+      partition_.applied().Intersects(built.delta->events));
+  MutateOutcome outcome;
+  if (is_retry) {
+    DOVETAIL_ASSIGN_OR_RETURN(outcome, Repeat(built));
+  } else {
+    DOVETAIL_RETURN_IF_ERROR(CheckRoom(write, *built.delta));
+    DOVETAIL_RETURN_IF_ERROR(
+        partition_.StampWrites(write.operations, *built.delta, clock));
+    outcome = OutcomeOf(built);
+    DOVETAIL_RETURN_IF_ERROR(Add(*built.delta, outcome.minted->delta));
+  }
+  outcome.lost_entries = std::move(lost);
+  return outcome;
 }
 
 absl::StatusOr<MutateOutcome> BatchPlanner::Repeat(crdt::SessionDelta& built) {
@@ -186,11 +286,14 @@ absl::StatusOr<bool> BatchPlanner::RemoveExpired(
 }
 
 absl::StatusOr<crdt::SessionDelta> BatchPlanner::Build(
-    absl::Span<const crdt::Operation> operations, AuthorId author) {
+    absl::Span<const crdt::Operation> operations, bool times_ahead) {
   OwnEntryView state(partition_.rows().objects(), next_event_.actor,
                      operations);
   crdt::DeltaBuilder builder(state, next_event_, stamp_);
-  builder.set_effort(Partition::EffortOf(author));
+  builder.set_effort(crdt::Effort::kLimited);
+  builder.set_batch(operations);
+  builder.set_schemas(SchemasIn(clock_.buckets));
+  if (times_ahead) builder.SetTimesAhead();
   crdt::SessionDelta built;
   for (const crdt::Operation& operation : operations) {
     // Beside a condition, a clear that needs several deltas fails.
@@ -217,8 +320,14 @@ absl::Status BatchPlanner::CheckRoom(const WriteRequest& write,
   const SchemaContext schemas{clock_.buckets, write.subject, write.search};
   DOVETAIL_RETURN_IF_ERROR(
       SchemaGuard(partition_, schemas, write.author).Check(delta));
-  DOVETAIL_RETURN_IF_ERROR(
-      partition_.FindLostEntries(delta, LostEdits::kRefuse).status());
+  if (write.id) {
+    DOVETAIL_RETURN_IF_ERROR(crdt::CheckStringAdditions(
+        partition_.rows().objects(), write.operations, *write.id));
+  }
+  if (!write.offline) {
+    DOVETAIL_RETURN_IF_ERROR(
+        partition_.FindLostEntries(delta, LostEdits::kRefuse).status());
+  }
   DOVETAIL_RETURN_IF_ERROR(
       partition_.CheckTokenRoom(write.operations, delta, write.author));
   if (begins_interval) partition_.shares_.Count(write.author);
@@ -229,8 +338,7 @@ absl::Status BatchPlanner::AddWithDefaultTtls(
     const crdt::Delta& delta, std::string encoded,
     absl::Span<const crdt::Operation> times) {
   DOVETAIL_RETURN_IF_ERROR(Add(delta, std::move(encoded)));
-  DOVETAIL_ASSIGN_OR_RETURN(crdt::SessionDelta ttls,
-                            Build(times, AuthorId::kTrusted));
+  DOVETAIL_ASSIGN_OR_RETURN(crdt::SessionDelta ttls, Build(times));
   if (!ttls.delta) return absl::OkStatus();
   DOVETAIL_RETURN_IF_ERROR(partition_.StampWrites(times, *ttls.delta, clock_));
   return Add(*ttls.delta, ttls.delta->Encode());

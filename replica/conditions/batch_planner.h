@@ -32,21 +32,34 @@ class BatchPlanner {
   ~BatchPlanner();
 
   // Nullopt: it and all later ones must wait for the next intent. Errors: of
-  // crdt::CheckConditions, and as of Partition::Mutate and MutateOnce.
+  // member_guard.h and crdt::CheckConditions, and as of Partition::Mutate and
+  // MutateOnce.
   absl::StatusOr<std::optional<MutateOutcome>> Plan(const WriteRequest& write);
   // Also those that remove what has expired, and that set default TTLs.
   std::vector<std::string>& deltas() { return deltas_; }
 
  private:
+  class PlannedCorrections;
+
   absl::StatusOr<std::optional<MutateOutcome>> TryPlan(
       const WriteRequest& write);
+  absl::Status CheckTokens(const WriteRequest& write,
+                           absl::Span<const crdt::Operation> operations) const;
+  // Whether that delta, with its default TTLs or corrections, has to wait.
+  bool IsFullFor(const std::string& encoded) const;
+  // An edge's write, by the rules of requests/offline_write.h.
+  absl::StatusOr<MutateOutcome> PlanUpload(const WriteRequest& write,
+                                           const crdt::SessionDelta& built);
+  absl::StatusOr<MutateOutcome> AddUpload(const WriteRequest& write,
+                                          crdt::SessionDelta built,
+                                          const ExpiryClock& clock);
   absl::StatusOr<MutateOutcome> Repeat(crdt::SessionDelta& built);
   // Returns false if more is left.
   absl::StatusOr<bool> RemoveExpired(
       absl::Span<const crdt::Operation> operations);
   // Under the leaseholder's own session.
   absl::StatusOr<crdt::SessionDelta> Build(
-      absl::Span<const crdt::Operation> operations, AuthorId author);
+      absl::Span<const crdt::Operation> operations, bool times_ahead = false);
   absl::Status CheckRoom(const WriteRequest& write, const crdt::Delta& delta);
   absl::Status AddWithDefaultTtls(const crdt::Delta& delta, std::string encoded,
                                   absl::Span<const crdt::Operation> times);

@@ -56,7 +56,8 @@ absl::Status KnownSchemas::Check(const crdt::Delta& delta,
                                  crdt::StateView& rows) const {
   for (const crdt::DeltaLeaf& leaf : delta.leaves) {
     const crdt::JsonSchema* const schema = SchemaOf(schemas_, leaf.object);
-    if (schema == nullptr) continue;
+    // One that only a later release can read is left to the nodes.
+    if (schema == nullptr || !schema->fault().ok()) continue;
     if (!crdt::IsDocument(leaf)) {
       DOVETAIL_RETURN_IF_ERROR(CheckOtherType(leaf));
       continue;
@@ -72,7 +73,7 @@ absl::Status KnownSchemas::Check(const crdt::Delta& delta,
 absl::Status KnownSchemas::Spare(crdt::Operation& purge,
                                  crdt::StateView& rows) const {
   const crdt::JsonSchema* const schema = SchemaOf(schemas_, purge.object);
-  if (schema == nullptr) return absl::OkStatus();
+  if (schema == nullptr || !schema->fault().ok()) return absl::OkStatus();
   DOVETAIL_ASSIGN_OR_RETURN(const crdt::Leaf held,
                             rows.Get(purge.object, crdt::Path()));
   DOVETAIL_ASSIGN_OR_RETURN(crdt::JsonEdit edit,

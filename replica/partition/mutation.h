@@ -86,6 +86,7 @@ struct MutateOutcome {
   // As in WriteReply.
   std::optional<crdt::Dot> first_edit;
   std::vector<uint32_t> lost_entries;
+  std::vector<uint32_t> too_late;
 };
 
 }  // namespace dovetail::replica

@@ -281,6 +281,7 @@ struct FoundRow {
   ObjectHeader decoded;
   bool entry = false;  // of a wide leaf
   bool has_check_byte = false;
+  size_t bytes = 0;  // as stored; set by ForEachRow
 
   bool IsVisible(const crdt::Path& path, const crdt::Leaf& leaf) const {
     return !entry &&

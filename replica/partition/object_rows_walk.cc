@@ -154,6 +154,7 @@ absl::Status ForEachRow(RowStore& rows, const KeyRange& range,
       [&](absl::string_view key, absl::string_view value) {
         absl::StatusOr<FoundRow> row = DecodeRow(key, value);
         if (row.ok()) {
+          row->bytes = key.size() + value.size();
           visit(*std::move(row));
           return true;
         }

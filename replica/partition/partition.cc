@@ -378,7 +378,9 @@ absl::StatusOr<MutateOutcome> Partition::Mutate(
            ? uint64_t{1}
            : entries_.own_from,
        is_over});
-  builder.set_effort(EffortOf(author));
+  builder.set_effort(crdt::Effort::kLimited);
+  builder.set_batch(operations);
+  builder.set_schemas(SchemasIn(clock.schemas.buckets));
   if (clock.times_ahead) builder.SetTimesAhead();
   for (const crdt::Operation& gone : expired.small) {
     DOVETAIL_RETURN_IF_ERROR(builder.Add(gone).status());

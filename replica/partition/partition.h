@@ -292,10 +292,6 @@ class Partition {
   // As in MutateOutcome::lost_entries.
   absl::StatusOr<std::vector<uint32_t>> FindLostEntries(
       const crdt::Delta& delta, LostEdits policy);
-  static crdt::Effort EffortOf(AuthorId author) {
-    return author == AuthorId::kTrusted ? crdt::Effort::kAny
-                                        : crdt::Effort::kLimited;
-  }
   absl::Status CheckContextRoom(AuthorId author, crdt::ActorId writer) const;
   absl::Status CheckTokenRoom(absl::Span<const crdt::Operation> operations,
                               const crdt::Delta& delta, AuthorId author);

@@ -71,7 +71,8 @@ absl::StatusOr<MutateOutcome> Partition::MutateOnce(
       crdt::SessionDelta built,
       DOVETAIL_MUTANT("once: context from the coordinator")
           ? crdt::BuildSessionDeltaOver(rows_.objects(), operations, id, stamp)
-          : crdt::BuildSessionDelta(operations, id, stamp, EffortOf(author)));
+          : crdt::BuildSessionDelta(operations, id, stamp,
+                                    crdt::Effort::kLimited));
   MutateOutcome outcome;
   outcome.not_observed = built.not_observed;
   if (!built.edits.empty()) outcome.first_edit = built.edits.front();

@@ -109,6 +109,8 @@ class PartitionRows {
   absl::StatusOr<std::vector<KeyRange>> FindDamage(ScrubPlace& place,
                                                    uint64_t rows,
                                                    bool with_index = true);
+  // Of the rows that the last call has read.
+  uint64_t bytes_checked() const { return bytes_checked_; }
   // Rewrites the rows of `slice` that predate a feature: adds check bytes, and
   // makes long leaves wide. Returns whether there were any. It also adds the
   // missing entries of hidden objects. Requires: the last
@@ -232,6 +234,7 @@ class PartitionRows {
   std::set<std::pair<crdt::ObjectId, crdt::Path>> long_seen_;
   std::set<std::string> hidden_seen_;  // their entries
   bool lacks_check_bytes_ = false;
+  uint64_t bytes_checked_ = 0;
 };
 
 }  // namespace dovetail::replica

@@ -113,6 +113,7 @@ absl::Status PartitionRows::RestoreIndexEntries(const KeyRange& slice) {
 }
 
 void PartitionRows::NoteCounters(const FoundRow& row) {
+  bytes_checked_ += row.bytes;
   if (objects_.writes_check_bytes() && MissingCheckByte(row))
     lacks_check_bytes_ = true;
   if (row.header && row.decoded.visible == 0 &&
@@ -236,6 +237,7 @@ absl::StatusOr<std::vector<KeyRange>> PartitionRows::FindDamage(
   long_seen_.clear();
   hidden_seen_.clear();
   lacks_check_bytes_ = false;
+  bytes_checked_ = 0;
   const uint32_t first = place.leaf;
   std::vector<KeyRange> damaged;
   auto [slice, next] = SliceAt(place, rows);

@@ -21,6 +21,14 @@ const crdt::JsonSchema* SchemaOf(const BucketDefaults& buckets,
   return bucket->second.schemas->For(object.key);
 }
 
+crdt::DeltaBuilder::FindSchema SchemasIn(const BucketDefaults* buckets) {
+  if (buckets == nullptr || buckets->empty()) return nullptr;
+  return [buckets](const crdt::ObjectId& object) {
+    const crdt::JsonSchema* const schema = SchemaOf(*buckets, object);
+    return schema == nullptr ? nullptr : &schema->root();
+  };
+}
+
 const crdt::JsonSchema* SchemaGuard::SchemaFor(
     const crdt::DeltaLeaf& leaf) const {
   return context_.buckets == nullptr ? nullptr

@@ -10,6 +10,7 @@
 #include "absl/strings/string_view.h"
 #include "crdt/delta.h"
 #include "crdt/json/schema_check.h"
+#include "crdt/mutate.h"
 #include "replica/bucket_properties.h"
 #include "replica/partition/mutation.h"
 
@@ -20,6 +21,9 @@ class Partition;
 // Null if no schema covers it.
 const crdt::JsonSchema* SchemaOf(const BucketDefaults& buckets,
                                  const crdt::ObjectId& object);
+
+// For a DeltaBuilder. `buckets` may be null, and must outlive the result.
+crdt::DeltaBuilder::FindSchema SchemasIn(const BucketDefaults* buckets);
 
 // It borrows its arguments.
 class SchemaGuard {

@@ -8,6 +8,7 @@
 #include "crdt/check.h"
 #include "crdt/hooks.h"
 #include "replica/query/cannot_read.h"
+#include "replica/retry_after.h"
 
 namespace dovetail::replica {
 namespace {
@@ -20,10 +21,10 @@ constexpr size_t kRememberedKeysMax = 16 << 10;
 
 }  // namespace
 
-QueryRun::QueryRun(Matcher matcher, Use use)
+QueryRun::QueryRun(Matcher matcher, Use use, size_t page_bytes_max)
     : matcher_(std::move(matcher)),
       use_(use),
-      matches_(matcher_.query()),
+      matches_(matcher_.query(), page_bytes_max),
       reads_per_step_(kReadsPerStepMax) {
   const DocumentQuery& query = matcher_.query();
   // One more tells whether there is another page, and a cursor's own document
@@ -149,7 +150,9 @@ void QueryRun::OnUnreadable(const crdt::ObjectId& object,
                                           : matcher_.query().partial &&
                                                 IsLeftOutOfPartialResult(why);
   if (goes_on && matches_.NoteUnreadable(object, why).ok()) return;
-  error_.Update({why.code(), CannotRead(object, why.message())});
+  const absl::Status error(why.code(), CannotRead(object, why.message()));
+  const std::optional<absl::Duration> wait = RetryAfterOf(why);
+  error_.Update(wait ? WithRetryAfter(error, *wait) : error);
 }
 
 absl::Status QueryRun::NoSourceError() const {

@@ -39,7 +39,8 @@ class QueryRun {
   // fails on the others, because it will be repeated.
   enum class Use : uint8_t { kOnce, kLive };
 
-  explicit QueryRun(Matcher matcher, Use use = Use::kOnce);
+  explicit QueryRun(Matcher matcher, Use use = Use::kOnce,
+                    size_t page_bytes_max = kFoundBytesMax);
 
   // Requires: all of the last step has been answered.
   QueryStep Next();

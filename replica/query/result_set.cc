@@ -26,11 +26,12 @@ size_t BytesOfDraft(const FoundDocument& document) {
 
 }  // namespace
 
-ResultSet::ResultSet(const DocumentQuery& query)
+ResultSet::ResultSet(const DocumentQuery& query, size_t bytes_max)
     : is_totals_(query.totals),
       limit_(query.totals       ? kTotalledMax
              : query.limit == 0 ? SIZE_MAX
-                                : query.limit) {}
+                                : query.limit),
+      bytes_max_(bytes_max) {}
 
 void ResultSet::Add(QueryMatch match, Places* changed) {
   FoundDocument& document = match.document;
@@ -56,7 +57,7 @@ void ResultSet::Add(QueryMatch match, Places* changed) {
 
 bool ResultSet::IsOverLimit() const {
   return by_place_.size() > limit_ || draft_bytes_ > kDraftBytesMax ||
-         (bytes_ > kFoundBytesMax && !is_totals_);
+         (bytes_ > bytes_max_ && !is_totals_);
 }
 
 void ResultSet::Remove(const std::string& key, Places* changed) {

@@ -22,7 +22,8 @@ class ResultSet {
  public:
   using Places = std::set<std::string>;
 
-  explicit ResultSet(const DocumentQuery& query);
+  explicit ResultSet(const DocumentQuery& query,
+                     size_t bytes_max = kFoundBytesMax);
 
   // Both replace what it has of that key, and add the places that have changed
   // to `changed`, if that is given.
@@ -40,6 +41,7 @@ class ResultSet {
   bool IsFinalBefore(const std::string& frontier) const;
   // Whether there may be matches after these.
   bool is_bounded() const { return bound_.has_value(); }
+  size_t bytes() const { return bytes_; }
   bool is_full() const { return by_place_.size() == limit_; }
   const std::map<std::string, FoundDocument>& by_place() const {
     return by_place_;
@@ -63,6 +65,7 @@ class ResultSet {
 
   bool is_totals_;
   size_t limit_;
+  size_t bytes_max_;
   size_t bytes_ = 0;
   size_t draft_bytes_ = 0;
   std::map<std::string, FoundDocument> by_place_;

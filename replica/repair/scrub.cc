@@ -19,10 +19,8 @@ using Next = ScrubReader::Next;
 
 // What finding the first row of a place costs, in rows.
 constexpr uint64_t kRowsOfSeek = 100;
-// A round of the slow pass takes so many turns, of no fewer rows than this:
-// requests wait for a turn.
-constexpr uint64_t kSlicesPerRound = 16;
-constexpr uint64_t kSliceRowsMin = 64;
+// A large row costs as much as a small one for each so many bytes.
+constexpr uint64_t kBytesOfRow = 256;
 constexpr uint64_t kRoundsPerSave = 600;
 // A shard is under load from so many requests in a RequestWindow: 400 a second.
 constexpr uint64_t kRequestsOfLoad = 100;
@@ -62,33 +60,44 @@ struct IndexSlice {
   std::vector<crdt::ObjectId> without_rows;
   std::string next;  // empty at the end, and after a failure
   bool failed = false;
+  uint64_t entries = 0;
+  uint64_t bytes = 0;  // of their objects' headers
 };
 
 IndexSlice ReadIndexSlice(Storage& storage, const std::string& from,
                           uint64_t entries, uint32_t partitions, bool by_slot) {
   const auto view = storage.View(ReadMode::kBackground);
   IndexSlice slice;
+  std::vector<crdt::ObjectId> listed;
   const auto collect = [&](absl::string_view key, absl::string_view) {
     if (entries-- == 0) {
       slice.next = std::string(key);
       return false;
     }
     if (auto object = ParseIndexKey(key); object.ok())
-      slice.without_rows.push_back(*std::move(object));
+      listed.push_back(*std::move(object));
     return true;
   };
   slice.failed =
       !view->Scan(Family::kIndex, std::max(from, SecondaryIndexRange().end), "",
                   collect)
            .ok();
-  std::erase_if(slice.without_rows, [&](const crdt::ObjectId& object) {
+  for (crdt::ObjectId& object : listed) {
+    // Large objects tend to be neighbours, and the last slice gives no warning.
+    if (slice.bytes >= SliceLimit::kBytes) {
+      slice.next = IndexKey(object);
+      break;
+    }
     const PartitionId id =
         PartitionOf(object.bucket, object.key, partitions, by_slot);
     const auto header = view->Get(
         Family::kRows, MakeObjectKey(object, id, partitions).HeaderKey());
-    return header.ok() && *header &&
-           ShowsAnything(object, **header).value_or(false);
-  });
+    const bool has_header = header.ok() && *header;
+    ++slice.entries;
+    if (has_header) slice.bytes += object.key.size() + (*header)->size();
+    if (!has_header || !ShowsAnything(object, **header).value_or(false))
+      slice.without_rows.push_back(std::move(object));
+  }
   return slice;
 }
 
@@ -175,10 +184,11 @@ bool Scrub::LookAtAll(Partition& partition, uint64_t& rows, Now now) {
   if (!RepairFolds(partition, rows)) return true;
   while (rows > 0 && !pass.place.at_end()) {
     const ScrubPlace before = pass.place;
+    const uint64_t slice = std::min(rows, look_limit_.rows());
     const Next next =
-        look_reader_.Prepare(partition, pass.place, rows, /*with_index=*/true);
+        look_reader_.Prepare(partition, pass.place, slice, /*with_index=*/true);
     if (next == Next::kWait) return false;
-    if (!Look(partition, pass.place, rows, next == Next::kCheckRowsAndIndex)) {
+    if (!Look(partition, pass.place, slice, next == Next::kCheckRowsAndIndex)) {
       passes_.erase(id);  // from the start, the next time
       if (!core_.background_reads) return true;
       ++next_pass_;  // in the next round, or failing reads would never pause
@@ -188,7 +198,10 @@ bool Scrub::LookAtAll(Partition& partition, uint64_t& rows, Now now) {
         partition, before, pass.place, core_.placement.partitions());
     DOVETAIL_CHECK(read.ok());  // they are the partition's own
     // A slice that is read ahead must have the same size when it is checked.
-    rows -= core_.background_reads ? rows : std::min(rows, *read + kRowsOfSeek);
+    const uint64_t bytes = partition.rows().bytes_checked();
+    const uint64_t cost = *read + kRowsOfSeek + bytes / kBytesOfRow;
+    rows -= core_.background_reads ? rows : std::min(rows, cost);
+    look_limit_.OnRead(slice, bytes);
     pace_.Moved(*read, 0, now.steady);
   }
   if (!pass.place.at_end()) return true;
@@ -283,12 +296,6 @@ void Scrub::OnRequestTimes(const RequestTimes& times) {
   loaded_ = loaded_ || times.requests >= kRequestsOfLoad;
 }
 
-uint64_t Scrub::RowsPerRoundFor(uint64_t rows) const {
-  const auto rounds = static_cast<uint64_t>(std::max<int64_t>(
-      1, core_.options.scrub_period / core_.options.sync_period_min));
-  return (rows + rounds - 1) / rounds;
-}
-
 void Scrub::Round(Now now) {
   LookWhereDue(now);
   const ShardOptions& options = core_.options;
@@ -301,33 +308,33 @@ void Scrub::Round(Now now) {
   }
   const bool loaded = std::exchange(loaded_, false);
   const uint64_t usual = loaded ? 1 : options.scrub_rows_per_round;
+  const double rounds = std::max(
+      1.0, absl::FDivDuration(options.scrub_period, options.sync_period_min));
+  const uint32_t shards = core_.identity.shards;
   // Empty digest leaves count as rows.
-  rows_left_ = std::max(usual, RowsPerRoundFor(rows + core_.partitions.size() *
-                                                          kLeavesPerPartition));
-  entries_left_ =
-      std::max(rows_left_, RowsPerRoundFor(rows * core_.identity.shards));
-  const uint64_t done_early = loaded ? std::min(rows_ahead_, rows_left_) : 0;
-  rows_left_ -= done_early;
-  rows_ahead_ = loaded ? rows_ahead_ - done_early : 0;
+  const uint64_t leaves = core_.partitions.size() * kLeavesPerPartition;
+  row_pace_.BeginRound({static_cast<double>(rows + leaves) / rounds, usual,
+                        options.scrub_bytes_per_round / shards});
+  if (core_.identity.shard == kShardOfIndex) {
+    index_pace_.BeginRound({static_cast<double>(rows * shards) / rounds, usual,
+                            options.scrub_bytes_per_round});
+  }
   // A short pass is not worth waking an idle disk for.
   if (++rounds_ % kRoundsPerSave == 0 && rows / usual >= kRoundsPerSave &&
       core_.RoomOnDisk(SpaceUse::kNewData).ok()) {
     SavePosition();
   }
-  slice_rows_ = std::max(kSliceRowsMin, rows_left_ / kSlicesPerRound);
   LookAtSlice(now);
 }
 
 void Scrub::LookAtSlice(Now now) {
-  if (const uint64_t entries = std::min(slice_rows_, entries_left_);
-      entries > 0) {
-    entries_left_ -= entries;
-    if (now.steady >= index_due_) LookAtIndex(entries);
-  }
-  const bool waits = rows_left_ > 0 && !LookAtRows(now);
+  if (const uint64_t entries = index_pace_.NextSlice();
+      entries > 0 && now.steady >= index_due_)
+    LookAtIndex(entries);
+  const bool waits = row_pace_.NextSlice() > 0 && !LookAtRows(now);
   const absl::Duration pause =
-      core_.options.sync_period_min / (2 * kSlicesPerRound);
-  next_slice_ = waits || rows_left_ + entries_left_ == 0
+      core_.options.sync_period_min / (2 * ScrubPace::kSlicesPerRound);
+  next_slice_ = waits || row_pace_.NextSlice() + index_pace_.NextSlice() == 0
                     ? absl::InfiniteDuration()
                     : now.steady + pause;
 }
@@ -335,10 +342,9 @@ void Scrub::LookAtSlice(Now now) {
 bool Scrub::LookAtRows(Now now) {
   Partition& partition =
       *core_.partitions[partition_ % core_.partitions.size()];
-  // Empty leaves count as rows, but are not worth a turn of their own.
-  const bool small = partition.rows().sums().total().count <=
-                     static_cast<int64_t>(slice_rows_);
-  const uint64_t rows = small ? rows_left_ : std::min(slice_rows_, rows_left_);
+  constexpr int64_t kSparseRowsMax = 64;
+  const uint64_t rows = row_pace_.NextSlice(
+      partition.rows().sums().total().count <= kSparseRowsMax);
   const bool skip =
       partition.state().quarantined() || partition.state().DueForLook() ||
       partition.state().emptying() || (place_.leaf == 0 && partition.empty());
@@ -350,17 +356,19 @@ bool Scrub::LookAtRows(Now now) {
     if (next == Next::kWait) return false;
     looked = Look(partition, place_, rows, next == Next::kCheckRowsAndIndex);
   }
-  const uint64_t left = std::exchange(rows_left_, 0);
-  if (skip || place_.at_end() || partition.state().quarantined()) {
-    place_ = {};
-    ++partition_;
-  } else if (looked) {
+  if (looked) {
     // A leaf or piece is read whole, and may be more than a slice.
     const uint64_t read =
         RowsBetween(partition, before, place_, core_.placement.partitions())
             .value_or(rows);
-    rows_left_ = left - std::min(left, std::max(rows, read));
-    rows_ahead_ += read - std::min(left, read);
+    row_pace_.OnRead(std::max(rows, read), partition.rows().bytes_checked());
+  }
+  const bool is_done =
+      skip || place_.at_end() || partition.state().quarantined();
+  if (is_done || !looked) row_pace_.EndRound();
+  if (is_done) {
+    place_ = {};
+    ++partition_;
   }
   return true;
 }
@@ -370,10 +378,7 @@ bool Scrub::LookAtRows(Now now) {
 // the node's, and in no order of partitions: one shard looks at all of it, by
 // what is on disk, and asks another about what is not there.
 void Scrub::LookAtIndex(uint64_t entries) {
-  if (core_.identity.shard != kShardOfIndex) {
-    entries_left_ = 0;
-    return;
-  }
+  if (core_.identity.shard != kShardOfIndex) return;
   index_due_ = absl::InfiniteDuration();
   core_.ReadInBackground(
       [from = index_at_, entries, partitions = core_.placement.partitions(),
@@ -383,7 +388,8 @@ void Scrub::LookAtIndex(uint64_t entries) {
       [this, began = core_.steady](const IndexSlice& slice, Now now) {
         index_due_ = NextReadAt(began, now);
         index_at_ = slice.next;
-        if (index_at_.empty()) entries_left_ = 0;
+        index_pace_.OnRead(slice.entries, slice.bytes);
+        if (index_at_.empty()) index_pace_.EndRound();
         if (slice.failed) ++core_.stats.corruptions;
         for (const crdt::ObjectId& object : slice.without_rows) {
           const PartitionId id = core_.PartitionOf(object.bucket, object.key);

@@ -26,6 +26,7 @@
 
 #include "absl/time/time.h"
 #include "replica/measure/transfer_pace.h"
+#include "replica/repair/scrub_pace.h"
 #include "replica/repair/scrub_reader.h"
 #include "replica/shard/shard_core.h"
 #include "replica/shard/shard_part.h"
@@ -39,9 +40,9 @@ class Scrub final : public ShardPart {
 
   // Loads the position of the slow pass.
   absl::Status Open();
-  // Looks at about ShardOptions::scrub_rows_per_round rows and entries of the
-  // index, in slices over the first half of the round. Under load, only as many
-  // as ShardOptions::scrub_period needs.
+  // Looks at rows and entries of the index, in slices over the round, as many
+  // as ShardOptions::scrub_period needs. Without load, some more
+  // (scrub_pace.h).
   void Round(Now now) override;
   // Goes on where somebody waits for it: ShardOptions::look_rows_per_turn, and
   // no faster than data may move.
@@ -70,8 +71,6 @@ class Scrub final : public ShardPart {
             bool with_index = true);
   // Looks at so many entries of the index, if that is for this shard to do.
   void LookAtIndex(uint64_t entries);
-  // The pace that finishes a pass over `rows` in time.
-  uint64_t RowsPerRoundFor(uint64_t rows) const;
   void LookAtSlice(Now now);
   // Returns false while it waits for the reader.
   bool LookAtRows(Now now);
@@ -90,10 +89,9 @@ class Scrub final : public ShardPart {
   size_t partition_ = 0;   // where the slow pass is
   ScrubPlace place_;
   std::string index_at_;  // the key from which the pass over the index goes on
-  // What this round has yet to look at, and when.
-  uint64_t rows_left_ = 0;
-  uint64_t entries_left_ = 0;
-  uint64_t rows_ahead_ = 0;  // read beyond the shares of earlier rounds
+  ScrubPace row_pace_;
+  ScrubPace index_pace_;
+  SliceLimit look_limit_;
   absl::Duration next_slice_ = absl::InfiniteDuration();
   std::map<PartitionId, Pass> passes_;
   size_t next_pass_ = 0;  // whose turn it is first
@@ -101,7 +99,6 @@ class Scrub final : public ShardPart {
   TransferPace pace_;
   bool loaded_ = false;  // since the last round
   uint64_t rounds_ = 0;
-  uint64_t slice_rows_ = 0;
   // When the pass over the index may go on; infinite while it reads.
   absl::Duration index_due_ = -absl::InfiniteDuration();
   absl::Duration fold_due_ = -absl::InfiniteDuration();  // likewise

@@ -15,8 +15,8 @@ crdt::Timestamp SameTimestamp(crdt::Timestamp observed) { return observed; }
 
 }  // namespace
 
-absl::Status Corrections::Apply(absl::Span<const crdt::Operation> operations,
-                                AuthorId author) {
+absl::Status AppliedCorrections::ApplyAs(
+    AuthorId author, absl::Span<const crdt::Operation> operations) {
   MutateOutcome outcome;
   do {
     DOVETAIL_ASSIGN_OR_RETURN(
@@ -33,10 +33,10 @@ absl::Status Corrections::Remove(crdt::ObservedToken token, AuthorId author) {
   removal.object = token.object;
   removal.verb = crdt::Verb::kDelete;
   removal.observed = std::move(token);
-  return Apply({&removal, 1}, author);
+  return ApplyAs(author, {&removal, 1});
 }
 
-absl::StatusOr<std::optional<MutateOutcome>> Corrections::RemoveExpired(
+absl::StatusOr<std::optional<MutateOutcome>> AppliedCorrections::RemoveExpired(
     absl::Span<const crdt::Operation> operations, ExpiryClock clock) {
   clock.only_expired = true;
   DOVETAIL_ASSIGN_OR_RETURN(
@@ -47,7 +47,7 @@ absl::StatusOr<std::optional<MutateOutcome>> Corrections::RemoveExpired(
   return std::nullopt;
 }
 
-void Corrections::Add(MutateOutcome::Minted minted) {
+void AppliedCorrections::Add(MutateOutcome::Minted minted) {
   DOVETAIL_TELL("write: ran",
                 static_cast<uint64_t>(RequestOf(RequestOwner::kReaper, 0)),
                 Index(partition_.id()), crdt::ActorBits(minted.events.actor),

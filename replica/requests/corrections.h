@@ -18,25 +18,39 @@ namespace dovetail::replica {
 
 class Corrections {
  public:
-  // `partition` must outlive it.
-  Corrections(Partition& partition, const SchemaContext& schemas)
-      : partition_(partition), schemas_(schemas) {
-    schemas_.spares = true;
-  }
+  virtual ~Corrections() = default;
 
-  absl::Status Apply(absl::Span<const crdt::Operation> operations,
-                     AuthorId author = AuthorId::kTrusted);
+  // The partition's rows show the result.
+  virtual absl::Status ApplyAs(
+      AuthorId author, absl::Span<const crdt::Operation> operations) = 0;
+  absl::Status Apply(absl::Span<const crdt::Operation> operations) {
+    return ApplyAs(AuthorId::kTrusted, operations);
+  }
   absl::Status Remove(crdt::ObservedToken token,
                       AuthorId author = AuthorId::kTrusted);
   // What `operations` find expired. Returns an outcome if a large object takes
   // more turns.
-  absl::StatusOr<std::optional<MutateOutcome>> RemoveExpired(
-      absl::Span<const crdt::Operation> operations, ExpiryClock clock);
+  virtual absl::StatusOr<std::optional<MutateOutcome>> RemoveExpired(
+      absl::Span<const crdt::Operation> operations, ExpiryClock clock) = 0;
+};
 
-  // Encoded, and applied here.
+// Those of a write without an intent: the node's own events, applied at once.
+class AppliedCorrections final : public Corrections {
+ public:
+  // `partition` must outlive it.
+  AppliedCorrections(Partition& partition, const SchemaContext& schemas)
+      : partition_(partition), schemas_(schemas) {
+    schemas_.spares = true;
+  }
+
+  // Encoded.
   const std::vector<std::string>& deltas() const { return deltas_; }
 
  private:
+  absl::Status ApplyAs(AuthorId author,
+                       absl::Span<const crdt::Operation> operations) override;
+  absl::StatusOr<std::optional<MutateOutcome>> RemoveExpired(
+      absl::Span<const crdt::Operation> operations, ExpiryClock clock) override;
   void Add(MutateOutcome::Minted minted);
 
   Partition& partition_;

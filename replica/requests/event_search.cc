@@ -33,6 +33,20 @@ std::vector<crdt::Dot> DotsNamedByEdit(const crdt::Operation& operation) {
   return dots;
 }
 
+std::vector<crdt::Dot> DotsToGuard(const WriteRequest& write,
+                                   const crdt::Operation& operation) {
+  if (write.guards.empty() || !operation.observed ||
+      operation.object.type != crdt::Type::kRemoveSet)
+    return {};
+  std::vector<crdt::Dot> dots;
+  for (const auto& [path, leaf] : operation.observed->leaves) {
+    std::ranges::copy_if(leaf.dots, back_inserter(dots), [&](crdt::Dot dot) {
+      return !write.id || dot.actor != write.id->first.actor;
+    });
+  }
+  return dots;
+}
+
 bool IsEventOf(const WriteRequest& write, crdt::Dot dot) {
   return write.id && dot.actor == write.id->first.actor &&
          dot >= write.id->first;
@@ -44,8 +58,9 @@ EventSearch SearchFor(const ShardCore& core, PartitionId partition,
     return !IsEventOf(write, dot) && !core.Get(partition).applied().Covers(dot);
   };
   const auto needs_search = [&](const crdt::Operation& operation) {
-    return operation.object.type == crdt::Type::kJson &&
-           SchemaOf(*core.buckets, operation.object) != nullptr &&
+    if (operation.object.type != crdt::Type::kJson)
+      return std::ranges::any_of(DotsToGuard(write, operation), is_missing);
+    return SchemaOf(*core.buckets, operation.object) != nullptr &&
            std::ranges::any_of(DotsNamedBy(operation), is_missing);
   };
   if (std::ranges::none_of(write.operations, needs_search) ||

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <cstdint>
 
-#include "crdt/condition.h"
 #include "crdt/expiry.h"
 #include "crdt/hooks.h"
 #include "replica/partition/default_ttl.h"
@@ -39,13 +38,12 @@ const crdt::ObjectId* FindPassedExpiry(Partition& partition,
 
 IfExpired WithoutMajority(const ShardCore& core, const WriteRequest& write,
                           const RequestOptions& options) {
+  if (write.IsConditional()) return IfExpired::kRefuse;
   if (!write.offline) {
     const bool is_strict =
         core.IsStrict(options) &&
         !DOVETAIL_MUTANT("ttl: a strict write revives values");
-    return is_strict || crdt::HasConditions(write.operations)
-               ? IfExpired::kRefuse
-               : IfExpired::kRevive;
+    return is_strict ? IfExpired::kRefuse : IfExpired::kRevive;
   }
   // An edge asks for strict quorums only to learn when its write is safe.
   const auto is_strict = [&core](const crdt::Operation& one) {

@@ -42,20 +42,18 @@ crdt::Leaf LosersOf(crdt::Type type, const crdt::Leaf& leaf) {
 
 }  // namespace
 
-absl::StatusOr<MutateOutcome> OfflineWrite::Run(
-    absl::FunctionRef<crdt::Timestamp(crdt::Timestamp)> stamp, LostEdits lost) {
+absl::StatusOr<MutateOutcome> OfflineWrite::Run(ApplyDelta apply_delta) {
+  const auto stamp = [this](crdt::Timestamp) { return upload_.id.stamp; };
   DOVETAIL_ASSIGN_OR_RETURN(
       built_, crdt::BuildSessionDelta(upload_.operations, upload_.id, stamp,
                                       crdt::Effort::kLimited));
   UploadExpiry expiry(partition_, clock_, upload_, built_, corrections_);
-  const auto apply = [&] {
-    return partition_.MutateOnce(upload_.operations, upload_.id, stamp,
-                                 expiry.ClockOfDelta(), upload_.author, lost);
-  };
+  const auto apply = [&] { return apply_delta(expiry.ClockOfDelta()); };
   if (!built_.delta || partition_.applied().Covers(built_.delta->events)) {
     DOVETAIL_RETURN_IF_ERROR(expiry.FindTooLateAgain());
-    too_late_ = expiry.too_late();
-    return apply();
+    DOVETAIL_ASSIGN_OR_RETURN(MutateOutcome again, apply());
+    again.too_late = expiry.too_late();
+    return again;
   }
   DOVETAIL_RETURN_IF_ERROR(partition_.state().Allows(Use::kMint));
   DOVETAIL_RETURN_IF_ERROR(CheckSizes());
@@ -70,7 +68,7 @@ absl::StatusOr<MutateOutcome> OfflineWrite::Run(
   }
   if (!outcome.ok()) return outcome;
   absl::Status corrected = expiry.Correct(outcome->lost_entries);
-  too_late_ = expiry.too_late();
+  outcome->too_late = expiry.too_late();
   return corrected.ok() ? outcome : MarkMaybe(std::move(corrected));
 }
 
@@ -87,7 +85,7 @@ absl::Status OfflineWrite::CheckSizes() const {
     }
     for (const crdt::Leaf::Entry& entry : kept.entries()) {
       DOVETAIL_RETURN_IF_ERROR(
-          CheckValueSize(*core_.buckets, leaf.object.bucket,
+          CheckValueSize(*clock_.buckets, leaf.object.bucket,
                          crdt::LongestValueIn(crdt::JsonOf(entry))));
     }
   }
@@ -101,7 +99,7 @@ absl::Status OfflineWrite::CheckSizes() const {
         return !paths.contains(place.Element(element));
       });
     }
-    DOVETAIL_RETURN_IF_ERROR(CheckValueSize(*core_.buckets, one));
+    DOVETAIL_RETURN_IF_ERROR(CheckValueSize(*clock_.buckets, one));
   }
   return absl::OkStatus();
 }
@@ -135,11 +133,10 @@ absl::Status OfflineWrite::CheckOrder() const {
         return partition_.applied().Covers(dot);
       }))
     return absl::OkStatus();
-  return absl::FailedPreconditionError(
-      absl::StrCat(core_.placement.NameOf(core_.identity.self),
-                   " has not yet received an earlier write of this edge to ",
-                   crdt::ToString(upload_.operations.front().object),
-                   "; nothing was written"));
+  return absl::FailedPreconditionError(absl::StrCat(
+      "the coordinator has not yet received an earlier write of this edge to ",
+      crdt::ToString(upload_.operations.front().object),
+      "; nothing was written"));
 }
 
 absl::Status OfflineWrite::RemoveLosers() {

@@ -4,45 +4,33 @@
 #ifndef DOVETAIL_REPLICA_REQUESTS_OFFLINE_WRITE_H_
 #define DOVETAIL_REPLICA_REQUESTS_OFFLINE_WRITE_H_
 
-#include <cstdint>
-#include <string>
-#include <vector>
-
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "crdt/delta.h"
-#include "crdt/hlc.h"
 #include "crdt/session.h"
 #include "replica/partition/partition.h"
 #include "replica/requests/corrections.h"
 #include "replica/requests/upload_expiry.h"
-#include "replica/shard/shard_core.h"
 
 namespace dovetail::replica {
 
 class OfflineWrite {
  public:
+  // As Partition::MutateOnce of the upload, by that clock.
+  using ApplyDelta =
+      absl::FunctionRef<absl::StatusOr<MutateOutcome>(const ExpiryClock&)>;
+
   // All arguments must outlive it.
-  OfflineWrite(const ShardCore& core, Partition& partition,
-               const ExpiryClock& clock, const Upload& upload)
-      : core_(core),
-        partition_(partition),
+  OfflineWrite(Partition& partition, const ExpiryClock& clock,
+               const Upload& upload, Corrections& corrections)
+      : partition_(partition),
         clock_(clock),
         upload_(upload),
-        corrections_(partition, clock.schemas) {}
+        corrections_(corrections) {}
 
-  // As Partition::MutateOnce. Call it once.
-  absl::StatusOr<MutateOutcome> Run(
-      absl::FunctionRef<crdt::Timestamp(crdt::Timestamp)> stamp,
-      LostEdits lost);
-
-  // Encoded, and applied here even if Run() failed.
-  const std::vector<std::string>& corrections() const {
-    return corrections_.deltas();
-  }
-  // As in WriteReply.
-  const std::vector<uint32_t>& too_late() const { return too_late_; }
+  // Call it once. It may have made corrections even if it fails.
+  absl::StatusOr<MutateOutcome> Run(ApplyDelta apply_delta);
 
  private:
   absl::Status CheckSizes() const;
@@ -51,13 +39,11 @@ class OfflineWrite {
   absl::Status CheckOrder() const;
   absl::Status RemoveLosers();
 
-  const ShardCore& core_;
   Partition& partition_;
   const ExpiryClock& clock_;
   const Upload& upload_;
+  Corrections& corrections_;
   crdt::SessionDelta built_;
-  Corrections corrections_;
-  std::vector<uint32_t> too_late_;
 };
 
 }  // namespace dovetail::replica

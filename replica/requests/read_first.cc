@@ -4,7 +4,6 @@
 #include <set>
 
 #include "absl/strings/str_cat.h"
-#include "crdt/condition.h"
 #include "crdt/hooks.h"
 #include "replica/partition/schema_guard.h"
 #include "replica/requests/conflicts.h"
@@ -80,6 +79,12 @@ bool CanRewrite(const ShardCore& core, const WriteRequest& write,
            SchemaOf(*core.buckets, operation.object) == nullptr));
 }
 
+// An event that is sought may have left nothing in the object, and a guard
+// depends on other places than the write.
+bool NeedsAllEvents(const WriteRequest& write) {
+  return write.search != EventSearch::kNone || !write.guards.empty();
+}
+
 ReadRequest ReadOfObject(const crdt::ObjectId& object) {
   ReadRequest read;
   read.spec.object = object;
@@ -96,14 +101,14 @@ ReadRequest ReadOfObject(const crdt::ObjectId& object) {
 ReadNeed ClassifyWrite(const ShardCore& core, PartitionId partition,
                        const RequestOptions& options, WriteRequest& write) {
   bool removes = false;
-  bool reads_anyway = write.search != EventSearch::kNone;
+  bool reads_anyway =
+      write.search != EventSearch::kNone || write.IsConditional();
   bool overwrites = false;
   bool can_rewrite = true;
   for (const crdt::Operation& one : write.operations) {
     removes |= RemovesWhatIsHeld(write, one) && one.verb != crdt::Verb::kEdit;
     removes |= !write.id && IsResolvedByCoordinator(one);
-    reads_anyway |=
-        crdt::IsPatchOrEdit(one.verb) || crdt::IsCondition(one.verb);
+    reads_anyway |= crdt::IsPatchOrEdit(one.verb);
     if (!DependsOnEarlierValues(write, one) && !ReplacesTtl(write, one))
       continue;
     overwrites = true;
@@ -138,7 +143,7 @@ std::vector<const crdt::Operation*> OperationsToRead(
   std::vector<const crdt::Operation*> found;
   for (const crdt::Operation& one : write.operations) {
     if (crdt::IsPatchOrEdit(one.verb) || crdt::IsCondition(one.verb) ||
-        RemovesWhatIsHeld(write, one) ||
+        !write.guards.empty() || RemovesWhatIsHeld(write, one) ||
         (write.search != EventSearch::kNone && one.observed) ||
         (overwrites && DependsOnEarlierValues(write, one))) {
       found.push_back(&one);
@@ -163,22 +168,21 @@ FirstRead PlanRead(const WriteRequest& write) {
   if (crdt::HasElements(target.target_type()) &&
       (target.elements.size() == 1 || (is_ttl && !target.elements.empty())))
     read.spec.element = target.elements.front();
-  // An event that is sought may have left nothing in the document.
-  return {std::move(read),
-          write.search == EventSearch::kNone && all.size() == 1};
+  return {std::move(read), !NeedsAllEvents(write) && all.size() == 1};
 }
 
 FirstRead PlanExpiryRead(const WriteRequest& write,
                          const crdt::ObjectId& object) {
   return {ReadOfObject(object),
-          write.search == EventSearch::kNone && IsAboutOneObject(write)};
+          !NeedsAllEvents(write) && IsAboutOneObject(write)};
 }
 
 // A node applies an offline edit even if its target is gone, and then undoes
 // its TTL. A node that has missed the removal would leave the TTL to delete the
 // next document under that key.
 bool NeedsMajority(const WriteRequest& write) {
-  if (!write.offline) return crdt::HasConditions(write.operations);
+  if (write.IsConditional()) return true;
+  if (!write.offline) return false;
   std::set<crdt::ObjectId> edited;
   return std::ranges::any_of(write.operations, [&](const auto& one) {
     if (one.verb == crdt::Verb::kEdit) edited.insert(one.object);

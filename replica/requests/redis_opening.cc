@@ -95,7 +95,7 @@ absl::Status CheckConditional(const ShardCore& core,
                               const WriteRequest& write) {
   if (!core.features.Has(Feature::kConditions))
     return NotEnabledYet("conditions");
-  if (write.offline)
+  if (write.offline && crdt::HasConditions(write.operations))
     return absl::InvalidArgumentError(
         "an offline write cannot have conditions");
   for (const crdt::Operation& operation : write.operations) {
@@ -110,7 +110,7 @@ absl::Status CheckConditional(const ShardCore& core,
 }
 
 absl::Status Check(const ShardCore& core, const WriteRequest& write) {
-  if (crdt::HasConditions(write.operations))
+  if (write.IsConditional())
     DOVETAIL_RETURN_IF_ERROR(CheckConditional(core, write));
   for (const crdt::Operation& operation : write.operations) {
     DOVETAIL_RETURN_IF_ERROR(CheckNotReserved(operation.object.bucket));

@@ -7,7 +7,6 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "crdt/condition.h"
 #include "crdt/hooks.h"
 #include "replica/requests/event_search.h"
 #include "replica/requests/expiry_check.h"
@@ -21,7 +20,7 @@ constexpr absl::Duration kRemovalReadAgainAfter = absl::Milliseconds(20);
 
 bool IsConditional(const ClientRequest& request) {
   const auto* const write = std::get_if<WriteRequest>(&request.body);
-  return write != nullptr && crdt::HasConditions(write->operations);
+  return write != nullptr && write->IsConditional();
 }
 
 // A write with an id acts only on what it carries, whenever it arrives.
@@ -57,6 +56,10 @@ std::set<RemovalWait::Queue> RemovalWait::QueuesOf(
   // Others need not wait for it: the leaseholder decides on their order.
   if (IsConditional(request) && write.pipeline == 0) return queues;
   for (const auto& one : write.operations) queues.emplace(client, one.object);
+  // The write by which its author leaves must not overtake it.
+  for (const MemberGuard& guard : write.guards) {
+    for (const crdt::ObjectId& set : guard) queues.emplace(client, set);
+  }
   return queues;
 }
 

@@ -121,6 +121,7 @@ bool WriteCoordinator::Publish(RequestId id, Job& job, MutateOutcome outcome,
                                Now now) {
   job.reply.first_edit = outcome.first_edit;
   job.reply.lost_entries = std::move(outcome.lost_entries);
+  job.reply.too_late = std::move(outcome.too_late);
   if (job.reply.not_observed.empty())
     job.reply.not_observed = std::move(outcome.not_observed);
   job.more = outcome.more;

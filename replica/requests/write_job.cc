@@ -86,15 +86,19 @@ absl::StatusOr<MutateOutcome> WriteJob::Mutate(ShardCore& core, RequestId id,
       return mine.MutateOnce(operations, *once, stamp, clock, author);
     }
     const Upload upload{operations, *once, *offline, !is_upload, author};
-    OfflineWrite write(core, mine, clock, upload);
-    absl::StatusOr<MutateOutcome> outcome = write.Run(stamp, lost_edits);
-    corrections = write.corrections();
+    AppliedCorrections applied(mine, clock.schemas);
+    absl::StatusOr<MutateOutcome> outcome =
+        OfflineWrite(mine, clock, upload, applied)
+            .Run([&](const ExpiryClock& its_clock) {
+              return mine.MutateOnce(operations, *once, stamp, its_clock,
+                                     author, lost_edits);
+            });
+    corrections = applied.deltas();
     core.stats.operations_minted += corrections.size();
     core.stats.deltas_applied += corrections.size();
     if (!outcome.ok() || !outcome->minted) SendCorrections(core);
     if (!corrections.empty() || MayHaveTakenEffect(outcome.status()))
       core.touched.push_back(partition);
-    reply.too_late = write.too_late();
     return outcome;
   }
   DOVETAIL_RETURN_IF_ERROR(PrepareExpiry(mine, id, operations, clock));
@@ -167,6 +171,11 @@ absl::Status WriteJob::TooLate() const {
         "write may still take effect");
   }
   const uint64_t parts = reply.deltas - (more && !has_delta() ? 0 : 1);
+  if (!expired_after.bytes().empty()) {
+    return absl::DeadlineExceededError(
+        "timed out while deleting the expired content of this key, which comes "
+        "first; the write itself has had no effect, so send it again");
+  }
   if (parts > 0) {
     return absl::DeadlineExceededError(
         absl::StrCat("timed out partway through the removal: about ",

@@ -19,11 +19,18 @@ absl::string_view AfterLeadingTag(absl::string_view key) {
 
 }  // namespace
 
+crdt::JsonSchema CompileSchema(absl::string_view text,
+                               const crdt::CompilePattern& compile) {
+  absl::StatusOr<crdt::JsonSchema> schema =
+      crdt::JsonSchema::Parse(text, compile);
+  return schema.ok() ? *std::move(schema)
+                     : crdt::JsonSchema::Unenforceable(schema.status());
+}
+
 void BucketSchemas::Add(const SchemaDefinition& definition,
-                        const crdt::CompilePattern& compile) {
+                        crdt::JsonSchema schema) {
   definitions_.push_back(definition);
-  schemas_.push_back(crdt::JsonSchema::Parse(definition.text, compile)
-                         .value_or(crdt::JsonSchema::AllowingNothing()));
+  schemas_.push_back(std::move(schema));
 }
 
 const crdt::JsonSchema* BucketSchemas::For(absl::string_view key) const {

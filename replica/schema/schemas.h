@@ -18,11 +18,17 @@
 
 namespace dovetail::replica {
 
+// Of a stored schema, which may turn out to be unenforceable.
+crdt::JsonSchema CompileSchema(absl::string_view text,
+                               const crdt::CompilePattern& compile);
+
 class BucketSchemas {
  public:
-  // A schema that this release cannot read allows nothing but removals.
+  void Add(const SchemaDefinition& definition, crdt::JsonSchema schema);
   void Add(const SchemaDefinition& definition,
-           const crdt::CompilePattern& compile);
+           const crdt::CompilePattern& compile) {
+    Add(definition, CompileSchema(definition.text, compile));
+  }
 
   // That with the longest prefix; null if there is none.
   const crdt::JsonSchema* For(absl::string_view key) const;

@@ -5,7 +5,6 @@
 
 #include "absl/strings/str_cat.h"
 #include "crdt/check.h"
-#include "crdt/condition.h"
 #include "crdt/hooks.h"
 #include "replica/dispatch.h"
 #include "replica/hash.h"
@@ -124,6 +123,8 @@ void Shard::HandleRequest(ClientRequest request, Now now,
   if (auto* write = std::get_if<WriteRequest>(&request.body)) {
     absl::StatusOr<PartitionId> partition = PartitionOfWrite(s.core, *write);
     if (!partition.ok()) return s.core.Reply(request.id, partition.status());
+    // During a rolling upgrade, only the gate's own lookup guards it.
+    if (!s.core.features.Has(Feature::kProtocol5)) write->guards.clear();
     DeleteIfExpiryHasPassed(s.core, *write);
     SetTimesOfExpiry(s.core, *write);
     s.Coordinate(std::move(request), *partition, now);
@@ -179,7 +180,7 @@ void Shard::State::Coordinate(ClientRequest&& request, PartitionId partition,
       request.body);
   if (!fits.ok()) return core.Reply(request.id, fits);
   const auto* const write = std::get_if<WriteRequest>(&request.body);
-  if (write != nullptr && crdt::HasConditions(write->operations))
+  if (write != nullptr && write->IsConditional())
     return conditions.Start(std::move(request), partition);
   if (!forwards.Start(request, partition, now))
     CatchUp(std::move(request), partition, now);
@@ -189,7 +190,7 @@ void Shard::State::StartWrite(SessionWait::Write write, Now now) {
   const absl::Status fits =
       CheckNewRemovals(*core.buckets, core.Get(write.partition), write.request);
   if (!fits.ok()) return core.Reply(write.id, fits);
-  if (crdt::HasConditions(write.request.operations)) {
+  if (write.request.IsConditional()) {
     return conditions.Enqueue(
         {write.id, write.options, std::move(write.request)}, write.partition);
   }

@@ -67,6 +67,7 @@ add_library(dovetail_cli STATIC
   json/export.cc
   json/import.cc
   json/json_records.cc
+  json/schema_rewrite.cc
   json/text_input.cc
   json/transfer_commands.cc
   query_commands.cc

@@ -17,6 +17,7 @@
 #include "src/cli/forms.h"
 #include "src/cli/guard.h"
 #include "src/cli/input.h"
+#include "src/cli/json/schema_rewrite.h"
 #include "src/cli/json/text_input.h"
 
 namespace dovetail::cli {
@@ -55,8 +56,28 @@ absl::StatusOr<std::string> ReadSchemaText(std::istream& in,
                    crdt::kSchemaBytesMax, " bytes without white space"));
 }
 
-absl::StatusOr<SchemaDefinition> ReadSchema(SchemaWords words,
-                                            std::istream& standard_input) {
+absl::Status TakeSchemaText(const std::string& text, SchemaDefinition& schema,
+                            std::vector<std::string>& warnings) {
+  DOVETAIL_ASSIGN_OR_RETURN(auto json, crdt::ParsedJson::Parse(text));
+  DOVETAIL_ASSIGN_OR_RETURN(RewrittenSchema rewritten,
+                            RewriteSchema(json.root()));
+  schema.text = std::move(rewritten.text);
+  warnings = std::move(rewritten.warnings);
+  return replica::CheckNewSchema(schema.text, /*has_older_nodes=*/false);
+}
+
+ClientJob AfterWarnings(std::vector<std::string> warnings, ClientJob job) {
+  return [warnings = std::move(warnings), job = std::move(job)](
+             Client& client, const Output& output) {
+    for (const std::string& warning : warnings)
+      output.error << "dovetail: warning: " << warning << "\n";
+    return job(client, output);
+  };
+}
+
+absl::StatusOr<SchemaDefinition> ReadSchema(
+    SchemaWords words, std::istream& standard_input,
+    std::vector<std::string>& warnings) {
   SchemaDefinition schema = words.Place();
   DOVETAIL_RETURN_IF_ERROR(replica::CheckSchemaPlace(schema));
   Unguard(words.file);
@@ -68,12 +89,7 @@ absl::StatusOr<SchemaDefinition> ReadSchema(SchemaWords words,
   DOVETAIL_ASSIGN_OR_RETURN(
       const std::string text,
       ReadSchemaText(file ? *file : standard_input, name));
-  const absl::StatusOr<crdt::ParsedJson> json = crdt::ParsedJson::Parse(text);
-  if (json.ok()) schema.text = crdt::ToJson(json->root());
-  const absl::Status valid =
-      json.ok() ? crdt::JsonSchema::Parse(schema.text, replica::CompileWithRe2)
-                      .status()
-                : json.status();
+  const absl::Status valid = TakeSchemaText(text, schema, warnings);
   if (valid.ok()) return schema;
   return absl::Status(valid.code(), absl::StrCat(name, ": ", valid.message()));
 }
@@ -143,12 +159,13 @@ absl::StatusOr<ClientJob> JobToCheck(const SchemaWords& words,
                                      std::istream& in) {
   SchemaScan scan{words.Place().bucket};
   if (words.prefix || !words.file.empty()) scan.prefix = words.Place().prefix;
+  std::vector<std::string> warnings;
   if (!words.file.empty()) {
-    DOVETAIL_ASSIGN_OR_RETURN(scan.candidate, ReadSchema(words, in));
+    DOVETAIL_ASSIGN_OR_RETURN(scan.candidate, ReadSchema(words, in, warnings));
   }
-  return [scan](Client& client, const Output& output) {
+  return AfterWarnings(warnings, [scan](Client& client, const Output& output) {
     return ListInvalidObjects(client, scan, output);
-  };
+  });
 }
 
 }  // namespace
@@ -174,9 +191,11 @@ void AddSchemaCommands(
   };
   add("set", "set or replace a JSON Schema; stored documents are not checked",
       [words, &in]() -> absl::StatusOr<ClientJob> {
+        std::vector<std::string> warnings;
         DOVETAIL_ASSIGN_OR_RETURN(SchemaDefinition read,
-                                  ReadSchema(*words, in));
-        return JobToChange(SchemaChange::kSet, std::move(read));
+                                  ReadSchema(*words, in, warnings));
+        return AfterWarnings(warnings,
+                             JobToChange(SchemaChange::kSet, std::move(read)));
       })
       ->add_option("FILE", words->file, "- is standard input")
       ->required();

@@ -138,7 +138,9 @@ JsonPatch& JsonPatch::Add(absl::string_view op, absl::string_view members,
                   members);
   if (value != nullptr) {
     // Otherwise the text could add members or steps of its own.
-    status_.Update(crdt::ParsedJson::Parse(value->text).status());
+    status_.Update(crdt::ParsedJson::Parse(value->text, crdt::kJsonDepthMax,
+                                           crdt::kJsonValuesMax)
+                       .status());
     absl::StrAppend(&steps_, ",\"value\":", value->text);
     const auto quote = [](std::string* out, absl::string_view text) {
       out->append(crdt::QuoteJson(text));

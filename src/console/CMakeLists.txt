@@ -35,8 +35,8 @@ set(embedded ${CMAKE_CURRENT_BINARY_DIR}/page_files.cc)
 set_source_files_properties(${embedded} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 
 add_library(dovetail_console STATIC
-  console.cc health.cc members.cc phrases.cc queries.cc query_runner.cc
-  recovery_findings.cc traffic.cc ${embedded})
+  access_findings.cc console.cc health.cc members.cc phrases.cc queries.cc
+  query_runner.cc recovery_findings.cc traffic.cc ${embedded})
 target_link_libraries(dovetail_console
   PUBLIC dovetail_client dovetail_http nlohmann_json::nlohmann_json
   PRIVATE dovetail_flags)

@@ -14,6 +14,7 @@
 #include "absl/time/time.h"
 #include "crdt/text.h"
 #include "net/tls/identity.h"
+#include "src/console/access_findings.h"
 #include "src/console/phrases.h"
 #include "src/console/recovery_findings.h"
 
@@ -251,8 +252,8 @@ class Assessment {
     }
     CheckAddresses();
     CheckSettings();
-    for (Finding& it : AssessRecovery(cluster_))
-      findings_.push_back(std::move(it));
+    findings_.append_range(AssessRecovery(cluster_));
+    findings_.append_range(AssessAccess(cluster_));
     for (const auto& [problem, group] : groups_)
       findings_[group.finding].summary =
           absl::StrCat(problem->title, ": ", ShortList(group.details));

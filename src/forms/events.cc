@@ -2,6 +2,7 @@
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
+#include "net/io/terminal_text.h"
 #include "src/forms/json.h"
 #include "src/forms/json_tree.h"
 
@@ -17,7 +18,7 @@ std::string ChangeEvent(const ObjectId& object, const Result* value) {
                     ResultJson(std::nullopt, OperationKind::kRead, *value,
                                {.name_of = IdText}));
   }
-  return event + "}\n";
+  return net::EscapeControls(event) + "}\n";
 }
 
 }  // namespace

@@ -1,6 +1,8 @@
 #include "src/forms/json.h"
 
+#include <algorithm>
 #include <deque>
+#include <functional>
 #include <utility>
 #include <variant>
 #include <vector>
@@ -231,25 +233,31 @@ absl::Status MemberIn(const std::string& name, const Json& json, Draft& draft) {
   return absl::OkStatus();
 }
 
+// Generated clients send null for what was left out.
+bool IsGiven(const Json& json, const char* name) {
+  return json.contains(name) && !json[name].is_null();
+}
+
 absl::StatusOr<Operation> OperationIn(const Json& json) {
   if (!json.is_object()) {
     return absl::InvalidArgumentError("an operation must be a JSON object");
   }
   Draft draft;
   for (const auto& [name, member] : json.items()) {
-    DOVETAIL_RETURN_IF_ERROR(MemberIn(name, member, draft));
+    if (!member.is_null())
+      DOVETAIL_RETURN_IF_ERROR(MemberIn(name, member, draft));
   }
   for (const char* name : {"type", "verb", "bucket", "key"}) {
-    if (!json.contains(name)) {
+    if (!IsGiven(json, name)) {
       return absl::InvalidArgumentError(
           absl::StrCat("an operation needs \"", name, "\""));
     }
   }
   // Either alone would be taken for the other.
-  if (json.contains("ttl_ms") && draft.verb != "expire") {
+  if (IsGiven(json, "ttl_ms") && draft.verb != "expire") {
     return absl::InvalidArgumentError("\"ttl_ms\" is only for expire");
   }
-  if (json.contains("at_ms") && draft.verb != "expire-at") {
+  if (IsGiven(json, "at_ms") && draft.verb != "expire-at") {
     return absl::InvalidArgumentError("\"at_ms\" is only for expire-at");
   }
   DOVETAIL_ASSIGN_OR_RETURN(const Type type, ParseType(draft.type));
@@ -268,7 +276,8 @@ absl::StatusOr<Operation> OperationIn(const Json& json) {
 }
 
 absl::StatusOr<Operation> BatchIn(const Json& json) {
-  if (json.size() != 1 || !json["batch"].is_array()) {
+  if (std::ranges::count_if(json, std::not_fn(&Json::is_null)) != 1 ||
+      !json["batch"].is_array()) {
     return absl::InvalidArgumentError(
         "a batch must be {\"batch\":[operation,…]} with no other members");
   }
@@ -293,11 +302,12 @@ absl::StatusOr<std::string> QuoteDocuments(absl::string_view line) {
   // A batch, its array, an operation, a patch and a step enclose a value.
   DOVETAIL_ASSIGN_OR_RETURN(
       crdt::ParsedJson json,
-      crdt::ParsedJson::Parse(line, crdt::kJsonDepthMax + 5));
+      crdt::ParsedJson::Parse(line, crdt::kJsonDepthMax + 5,
+                              crdt::kJsonValuesMax));
   crdt::JsonValue* const batch =
       crdt::FindByPointer(json.root(), "/batch").value_or(nullptr);
   std::deque<std::string> texts;
-  for (crdt::JsonValue& operation : batch == nullptr
+  for (crdt::JsonValue& operation : batch == nullptr || batch->is_null()
                                         ? absl::MakeSpan(&json.root(), 1)
                                         : absl::MakeSpan(batch->children)) {
     const crdt::JsonValue* const type = operation.Find("type");
@@ -333,7 +343,7 @@ absl::StatusOr<Operation> ParseOperation(absl::string_view line) {
     line = quoted;
   }
   DOVETAIL_ASSIGN_OR_RETURN(const Json json, ParseJsonLine(line));
-  if (json.is_object() && json.contains("batch")) return BatchIn(json);
+  if (json.is_object() && IsGiven(json, "batch")) return BatchIn(json);
   return OperationIn(json);
 }
 

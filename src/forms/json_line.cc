@@ -138,6 +138,8 @@ absl::Status NoJson(absl::string_view line, const SyntaxError& error) {
 // Makes the tree of what the library reads, until something is refused.
 class TreeMaker final : public Json::json_sax_t {
  public:
+  explicit TreeMaker(size_t values_max) : values_max_(values_max) {}
+
   bool null() override { return Put(nullptr); }
   bool boolean(bool value) override { return Put(value); }
   bool number_integer(number_integer_t value) override { return Put(value); }
@@ -195,7 +197,13 @@ class TreeMaker final : public Json::json_sax_t {
   }
   bool Put(Json value) {
     Add(std::move(value));
-    return true;
+    return Count();
+  }
+  bool Count() {
+    if (++values_ <= values_max_) return true;
+    refused_ = absl::ResourceExhaustedError(
+        absl::StrCat("the JSON has more than ", values_max_, " values"));
+    return false;
   }
   bool Open(Json container) {
     if (open_.size() == kJsonDepthMax) {
@@ -203,7 +211,7 @@ class TreeMaker final : public Json::json_sax_t {
                                  " levels deep"));
     }
     open_.push_back(Add(std::move(container)));
-    return true;
+    return Count();
   }
   bool Close() {
     open_.pop_back();
@@ -214,6 +222,8 @@ class TreeMaker final : public Json::json_sax_t {
     return false;
   }
 
+  const size_t values_max_;
+  size_t values_ = 0;
   Json tree_;
   // From the root to where values go now. None of them moves meanwhile: only
   // the last one grows.
@@ -225,8 +235,8 @@ class TreeMaker final : public Json::json_sax_t {
 
 }  // namespace
 
-absl::StatusOr<Json> ParseJsonLine(absl::string_view line) {
-  TreeMaker maker;
+absl::StatusOr<Json> ParseJsonLine(absl::string_view line, size_t values_max) {
+  TreeMaker maker(values_max);
   if (Json::sax_parse(line.begin(), line.end(), &maker)) {
     return std::move(maker.tree());
   }

@@ -7,6 +7,7 @@
 
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
+#include "crdt/limits.h"
 #include "src/forms/json_tree.h"
 
 namespace dovetail::forms {
@@ -18,8 +19,9 @@ inline constexpr size_t kJsonDepthMax = 8;
 // compared one by one.
 inline constexpr size_t kJsonMembersMax = 32;
 
-// Errors: InvalidArgument.
-absl::StatusOr<Json> ParseJsonLine(absl::string_view line);
+// Errors: InvalidArgument; ResourceExhausted beyond `values_max`.
+absl::StatusOr<Json> ParseJsonLine(absl::string_view line,
+                                   size_t values_max = crdt::kJsonValuesMax);
 
 }  // namespace dovetail::forms
 

@@ -131,6 +131,10 @@ absl::Status Api::Connection::Run(std::string body) {
       [this] { return login_ == nullptr || exchange_.has_client_left(); },
       [this](net::HttpResponse response) {
         if (login_ != nullptr) Respond(std::move(response));
+      },
+      [this](size_t bytes) {
+        return login_ == nullptr ? absl::CancelledError("the client has left")
+                                 : login_->client->HoldResult(bytes);
       }});
   for (const std::string& saved : call.sessions) {
     if (const absl::Status bad = context->session.Restore(saved); !bad.ok())

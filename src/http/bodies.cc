@@ -17,7 +17,10 @@ using forms::BytesIn;
 using forms::FlagIn;
 
 absl::StatusOr<forms::Json> ParseObject(absl::string_view body) {
-  DOVETAIL_ASSIGN_OR_RETURN(forms::Json json, forms::ParseJsonLine(body));
+  // A predicate has four values, and there are a dozen other members.
+  constexpr size_t kValuesMax = 8 * replica::kPredicatesMax;
+  DOVETAIL_ASSIGN_OR_RETURN(forms::Json json,
+                            forms::ParseJsonLine(body, kValuesMax));
   if (json.is_object()) return json;
   return absl::InvalidArgumentError("the body must be a JSON object");
 }

@@ -32,13 +32,17 @@ std::vector<std::string> ItemsOf(absl::string_view list) {
   return absl::StrSplit(list, absl::ByAnyChar(", \t"), absl::SkipEmpty());
 }
 
-// Proxies weaken a tag when they compress, but it still names one version.
+// When proxies compress, they weaken a tag or append the coding, as in
+// "b20e-gzip". It still names one version.
 absl::StatusOr<std::vector<std::string>> ParseTags(const Request& request,
                                                    const std::string& header) {
   std::vector<std::string> tags = ItemsOf(request.Header(header));
   bool is_valid = !tags.empty() || !request.headers.contains(header);
   for (std::string& tag : tags) {
     if (tag.starts_with("W/")) tag.erase(0, 2);
+    if (const size_t dash = tag.find('-');
+        dash != tag.npos && tag.ends_with('"'))
+      tag.replace(dash, tag.npos, "\"");
     is_valid &= (tag == "*" && tags.size() == 1) ||
                 (tag.size() >= 2 && tag.front() == '"' && tag.back() == '"');
   }
@@ -173,6 +177,10 @@ absl::StatusOr<Operation> CallParser::ParseMutation(const ObjectId& object) {
   if (object.type == Type::kJson &&
       absl::StartsWith(value, net::kByteOrderMark))
     value.erase(0, net::kByteOrderMark.size());
+  if (const auto pointers = object.type == Type::kJson
+                                ? parameters_.Take("atomic")
+                                : std::nullopt)
+    arguments.atomic = absl::StrSplit(*pointers, ',', absl::SkipEmpty());
   if (request_.method == "PUT")
     return forms::MakeOperation({object, {}}, "write", arguments);
   const std::string type = MediaType();
@@ -184,11 +192,18 @@ absl::StatusOr<Operation> CallParser::ParseMutation(const ObjectId& object) {
             "application/json; JSON Patch (RFC 6902) has other steps"),
         absl::StrCat("Accept-Patch: ", kMergePatch, ", ", kJson, "\r\n"));
   }
+  if (value.size() > crdt::kJsonEditBytesMax) {
+    return absl::ResourceExhaustedError(
+        absl::StrCat("the patch has ", value.size(), " bytes; the limit is ",
+                     crdt::kJsonEditBytesMax, " (kJsonEditBytesMax)"));
+  }
   // Without steps, nothing would notice that the document is absent.
   if (type == kJson && IsEmptyArray(value)) value = "{}";
   if (type == kMergePatch ||
       !absl::StartsWith(absl::StripLeadingAsciiWhitespace(value), "[")) {
-    DOVETAIL_ASSIGN_OR_RETURN(value, JsonPatch().Update(value).text());
+    JsonText changes(std::move(value));
+    changes.atomic = std::exchange(arguments.atomic, {});
+    DOVETAIL_ASSIGN_OR_RETURN(value, JsonPatch().Update(changes).text());
   }
   return forms::MakeOperation({object, {}}, "patch", arguments);
 }

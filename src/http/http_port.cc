@@ -43,6 +43,7 @@ absl::StatusOr<std::unique_ptr<HttpPort>> HttpPort::Open(
     net::EventLoop& loop, net::RpcServer& node, HttpPortOptions options) {
   std::unique_ptr<HttpPort> port(new HttpPort(loop, node, std::move(options)));
   net::HttpServerOptions limits = ServerOptions();
+  limits.local_group = port->options_.local_group;
   limits.connections_max = port->options_.connections_max;
   const auto handle = [&self = *port](const net::HttpRequest& request,
                                       const net::HttpRespond& respond) {

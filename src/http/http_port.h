@@ -20,6 +20,7 @@ struct HttpPortOptions {
   std::vector<std::string> host_names;
   size_t connections_max = 0;
   std::shared_ptr<net::Trust> trust;  // null: all connections are plain
+  std::string local_group = {};       // as in net::EntranceOptions
 };
 
 // On the thread of its loop.

@@ -24,6 +24,11 @@ class NodePlatform final : public internal::Platform {
   void After(absl::Duration delay, std::function<void()> task) override;
   void Dial(const net::Endpoint& node, absl::Duration timeout,
             OnDialed done) override;
+  // There is no network in between, so only a busy node looks like that.
+  absl::Status Unreachable(absl::string_view /*why*/) override {
+    return absl::DeadlineExceededError(
+        "the request timed out in the node, which is busy");
+  }
 
  private:
   net::EventLoop& loop_;

@@ -79,7 +79,7 @@ net::HttpResponse Problem(const absl::Status& error,
 }
 
 net::HttpResponse Refusal(unsigned code, absl::string_view why) {
-  return Problem(WithHttpStatus(code, code == 400
+  return Problem(WithHttpStatus(code, code == 400 || code == 501
                                           ? absl::InvalidArgumentError(why)
                                           : absl::ResourceExhaustedError(why)));
 }

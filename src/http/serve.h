@@ -17,6 +17,8 @@ struct Context {
   CallOptions options;
   std::function<bool()> has_client_left;
   std::function<void(net::HttpResponse)> respond;  // once
+  // As net::LocalClient::HoldResult.
+  std::function<absl::Status(size_t)> hold_result;
 };
 
 void Serve(ObjectCall call, const std::shared_ptr<Context>& context);

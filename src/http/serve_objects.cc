@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "crdt/condition.h"
 #include "replica/hash.h"
@@ -42,12 +43,21 @@ absl::Status Absent(const ObjectId& object) {
       absl::StrCat(crdt::ToString(object), " does not exist"));
 }
 
-absl::Status NoMatch(const ObjectId& object, bool is_present) {
-  return WithHttpStatus(
-      412,
-      crdt::MarkConditionFailed(absl::FailedPreconditionError(absl::StrCat(
-          crdt::ToString(object),
-          is_present ? " has changed since it was read" : " does not exist"))));
+bool MayBeOurTag(const std::string& tag) {
+  constexpr size_t kTagBytes = 2 * sizeof(replica::Hash128) + 2;
+  return tag.size() == kTagBytes &&
+         std::all_of(tag.begin() + 1, tag.end() - 1, absl::ascii_isxdigit);
+}
+
+absl::Status NoMatch(const ObjectCall& call, bool is_present) {
+  const char* const why =
+      !is_present ? " does not exist"
+      : std::ranges::any_of(call.if_match, MayBeOurTag)
+          ? " has changed since it was read"
+          : " never had that ETag; does a proxy replace it?";
+  return WithHttpStatus(412,
+                        crdt::MarkConditionFailed(absl::FailedPreconditionError(
+                            absl::StrCat(crdt::ToString(call.object), why))));
 }
 
 // Only the token of the write's partition: with those of all, a header would
@@ -86,7 +96,7 @@ net::HttpResponse ResponseTo(const ObjectCall& get, crdt::ReadResult read) {
   if (!read.view.present) return Problem(Absent(get.object));
   const std::string tag = TagOf(read);
   if (!get.if_match.empty() && !Matches(get.if_match, tag))
-    return Problem(NoMatch(get.object, true));
+    return Problem(NoMatch(get, true));
   net::HttpResponse response{304, ""};
   if (!Matches(get.if_none_match, tag)) {
     response = {200, std::move(read.view.values.front()),
@@ -131,7 +141,7 @@ class ObjectWrite : public std::enable_shared_from_this<ObjectWrite> {
 
   void OnCurrent(crdt::ReadResult read) {
     if (!read.view.present || !Matches(call_.if_match, TagOf(read)))
-      return Fail(NoMatch(call_.object, read.view.present));
+      return Fail(NoMatch(call_, read.view.present));
     replica::WriteRequest write = *call_.write;
     Require(crdt::Verb::kRequireUnchanged, std::move(read.token), write);
     Submit(std::move(write));

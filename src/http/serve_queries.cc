@@ -67,8 +67,15 @@ void Serve(const KeysCall& call, const std::shared_ptr<Context>& context) {
 
 void Serve(QueryCall call, const std::shared_ptr<Context>& context) {
   call.query.is_cancelled = context->has_client_left;
+  constexpr size_t kPageBytesMax = 8 << 20;
+  // A page is copied on its way to the socket.
+  const size_t copies = call.query.totals ? 1 : 4;
+  const auto hold = [context, copies](size_t bytes) {
+    return context->hold_result(copies * bytes);
+  };
   internal::StartQuery(context->session.submitter(), call.bucket, call.query,
-                       context->options, RespondWith(FoundJson, context));
+                       context->options, RespondWith(FoundJson, context),
+                       {kPageBytesMax, hold});
 }
 
 }  // namespace dovetail::http

@@ -447,7 +447,9 @@ absl::Status Door::Impl::OpenPort(const net::Endpoint& endpoint,
       [this, of_cluster](net::Channel channel) {
         OnChannel(std::move(channel), of_cluster);
       },
-      refuse, net::EntranceOptions{.or_nobody = logins_.enabled()});
+      refuse,
+      net::EntranceOptions{.or_nobody = logins_.enabled(),
+                           .local_group = options_.local_group});
   DOVETAIL_ASSIGN_OR_RETURN(
       port.listener, net::Listener::Open(
                          loop_, endpoint,

@@ -38,6 +38,7 @@ struct DoorOptions {
   // Of commands and answers in all connections. Beyond it the client with most
   // loses its largest connection.
   size_t bytes_max = 512 << 20;
+  std::string local_group = {};  // as in EntranceOptions, without passwords
   bool may_flush = false;
   bool receipts = false;  // Backend::KeepsReceipts
   std::string version;

@@ -28,6 +28,8 @@ target_link_libraries(dovetail_server
 
 add_executable(dovetaild
   data/address_pin.cc
+  data/file_identity.cc
+  data/volume_record.cc
   data/copied_volume.cc
   data/database.cc
   data/stop_marker.cc

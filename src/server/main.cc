@@ -39,6 +39,7 @@
 #include "src/server/data/node_file.h"
 #include "src/server/data/removal_watch.h"
 #include "src/server/data/stop_marker.h"
+#include "src/server/data/volume_record.h"
 #include "src/server/joining/adoption.h"
 #include "src/server/joining/advertise.h"
 #include "src/server/joining/seed_finder.h"
@@ -52,7 +53,7 @@
 #include "src/server/settings/config.h"
 #include "src/server/settings/settings.h"
 #include "src/server/system/cores.h"
-#include "src/server/system/identity_watch.h"
+#include "src/server/system/identity_reloader.h"
 #include "src/server/system/log_output.h"
 #include "src/server/system/memory.h"
 #include "src/server/system/notify.h"
@@ -138,6 +139,7 @@ absl::StatusOr<net::Node::Config> NodeConfig(const Config& config,
   ApplySettings(config, out);
   out.rpc.connections_max = shares.client_connections;
   out.rpc.users.connections_max = shares.user_connections;
+  out.rpc.local_group = out.links.local_group = config.local_group;
   out.shard.commands = &redis::Commands();
   out.config = state.config;
   out.peers = state.peers;
@@ -199,31 +201,6 @@ std::string ReadyLine(const Config& config, const ClusterState& state,
 struct Credentials {
   std::shared_ptr<net::Trust> trust;
   IdentityWatch::ReadPlain read_plain;
-};
-
-// On SIGHUP, and when the file of the identity changes.
-class Reloading {
- public:
-  Reloading(net::EventLoop& loop, const Credentials& credentials)
-      : watch_(loop, credentials.trust, credentials.read_plain,
-               [](absl::string_view text) {
-                 spdlog::warn("{}", std::string(text));
-               }),
-        hangups_(loop.context(), SIGHUP) {
-    Wait();
-  }
-
- private:
-  void Wait() {
-    hangups_.async_wait([this](const boost::system::error_code& error, int) {
-      if (error) return;
-      watch_.Reload();
-      Wait();
-    });
-  }
-
-  IdentityWatch watch_;
-  boost::asio::signal_set hangups_;
 };
 
 // The references must outlive the node.
@@ -342,6 +319,9 @@ struct Belonging {
   bool check_join = false;
   bool expiry_suspended = false;  // for the backup that it restores
   std::optional<Adoption> adoption = std::nullopt;  // why it has stopped
+  // It only listens for former peers (adoption.h).
+  bool awaits_peers = false;
+  bool is_stopped = false;  // by a signal
 };
 
 redis::DoorOptions DoorOptionsOf(const Advertised& told,
@@ -356,18 +336,31 @@ redis::DoorOptions DoorOptionsOf(const Advertised& told,
   return door;
 }
 
+void AnnounceStart(net::EventLoop& loop, const Belonging& belonging,
+                   const std::string& ready_line, std::function<void()> drain) {
+  if (!belonging.awaits_peers)
+    return loop.Post(
+        [ready_line] { Announce(ServiceState::kReady, ready_line); });
+  Announce(
+      ServiceState::kStarting,
+      absl::StrCat("this node has no data, so it listens for former peers for ",
+                   absl::FormatDuration(kFormerPeersWait),
+                   " before it serves as a new cluster"));
+  loop.After(kFormerPeersWait, std::move(drain));
+}
+
 int Serve(const Config& config, Belonging& belonging,
           replica::RocksStorage& storage, const DescriptorShares& shares,
           const Credentials& credentials, LogOutput& log) {
   ClusterState& state = belonging.state;
-  bool stopping = false;
-  bool restored = false;
+  bool stopping = false, restored = false;
   net::EventLoop loop(
       config.io_threads.value_or(IoThreadsDefault(CoresOfMachine())));
   RemovalWatch database(absl::StrCat(config.data_dir, "/", kDatabaseDirectory));
   WatchFiles(loop, config, database);
-  std::optional<Reloading> reloading;
-  if (credentials.trust != nullptr) reloading.emplace(loop, credentials);
+  std::optional<IdentityReloader> reloading;
+  if (credentials.trust != nullptr)
+    reloading.emplace(loop, credentials.trust, credentials.read_plain);
   std::unique_ptr<net::Node> node;
   RedisService service;
   HttpPorts ports;
@@ -377,6 +370,7 @@ int Serve(const Config& config, Belonging& belonging,
   boost::asio::signal_set signals(loop.context(), SIGTERM, SIGINT);
   OnStopSignal(loop, signals, [&] {
     belonging.adoption.reset();
+    belonging.is_stopped = true;
     drain();
   });
   const auto actor = NewActor(storage);
@@ -416,9 +410,8 @@ int Serve(const Config& config, Belonging& belonging,
   auto http = OpenHttpPorts(loop, *node, config, shares, credentials.trust);
   if (!http.ok()) return Fail(kExitFailed, http.status().message());
   ports = *std::move(http);
-  loop.Post([line = ReadyLine(config, state, *node, *actor)] {
-    Announce(ServiceState::kReady, line);
-  });
+  AnnounceStart(loop, belonging, ReadyLine(config, state, *node, *actor),
+                drain);
   loop.Run();
 
   service = {};
@@ -478,7 +471,7 @@ int Run(const Config& config, Belonging belonging,
         const Credentials& credentials, LogOutput& log) {
   const DescriptorShares shares = ShareOutDescriptors(config);
   ClusterState& state = belonging.state;
-  while (true) {
+  for (bool has_waited = false;;) {
     auto storage = OpenStorage(config, shares.table_files);
     if (!storage.ok()) return Fail(kExitFailed, storage.status().message());
     absl::Status status = CheckBelonging(config, **storage, belonging);
@@ -486,6 +479,7 @@ int Run(const Config& config, Belonging belonging,
       return Fail(kExitConfig, status.message());
     if (status.ok()) status = ConsumeStopMarker(config, **storage);
     if (status.ok()) status = UpdateAddressPin(config, state);
+    if (status.ok()) status = RecordVolume(config, state);
     if (status.ok())
       status = SaveAnnouncements(config.data_dir, state.incarnation,
                                  belonging.announced);
@@ -493,9 +487,15 @@ int Run(const Config& config, Belonging belonging,
     if (!status.ok()) return Fail(kExitFailed, status.message());
     if (!belonging.adoption) {
       NoteUndatedData(**storage, belonging);
+      belonging.awaits_peers = !std::exchange(has_waited, true) &&
+                               MayHaveFormerPeers(config, state) &&
+                               HoldsNothing(**storage).value_or(false);
       const int exit =
-          Serve(config, belonging, **storage, shares, credentials, log);
-      if (exit != kExitOk || !belonging.adoption) return exit;
+          Serve(belonging.awaits_peers ? WithoutClientPorts(config) : config,
+                belonging, **storage, shares, credentials, log);
+      if (exit != kExitOk || belonging.is_stopped) return exit;
+      if (!belonging.adoption && !belonging.awaits_peers) return exit;
+      if (!belonging.adoption) continue;
     }
     Adoption adoption = *std::exchange(belonging.adoption, std::nullopt);
     // A client may have written while the node was stopping.
@@ -548,7 +548,8 @@ int Main(int argc, char** argv) {
   if (!state.ok())
     return Fail(absl::IsUnavailable(state.status()) ? kExitFailed : kExitConfig,
                 state.status().message());
-  const absl::Status pinned = CheckAddressPin(*config, known, *state);
+  absl::Status pinned = CheckAddressPin(*config, known, *state);
+  pinned.Update(CheckVolume(*config, *state));
   if (!pinned.ok()) return Fail(kExitConfig, pinned.message());
   const auto announced = StartAnnouncements(*config, known);
   if (!announced.ok()) return Fail(kExitConfig, announced.status().message());

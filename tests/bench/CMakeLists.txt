@@ -47,6 +47,12 @@ full_tier(dovetail-count dovetail-fleet dovetail-micro dovetail-ring-table
 # In the quick tier, because it covers `cluster replace`.
 process_test("the table of large objects can be made"
              large_objects.py --elements 5000)
+process_test("real: no input at a limit stalls a node or exceeds its memory"
+             limits.py FULL TIMED)
+process_test("the benchmark of an idle node runs" idle.py FULL --scale 0.01
+             --seconds 0.5)
+process_test("the benchmark of rules, indexes, buckets and schemas runs"
+             growth.py FULL --scale 0.02)
 process_test("the table of many writers can be made"
              many_writers.py FULL
              --devices 1500 --turns 1 --seconds 1)

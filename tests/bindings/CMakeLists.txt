@@ -46,6 +46,10 @@ process_test("real: edges follow invitations and removals" sharing_test.py FULL
              Edges Histories)
 process_test("real: an outage is not taken for a removal" sharing_test.py FULL
              Outage)
+process_test("real: a removed member cannot put himself back" removal_test.py
+             Quick)
+process_test("real: 1,000 removals hold against a flood of additions"
+             removal_test.py FULL Flood)
 process_test("real: every way to write is checked against the schema"
              schemas_test.py Writes)
 process_test("real: edges and commands follow schemas" schemas_test.py FULL
@@ -63,6 +67,8 @@ process_test("real: one node holds 10,000 end users" users_bench.py FULL TIMED
              SECONDS 1800 CORES 2)
 process_test("js: the edge in Chromium" js_test.py FULL CORES 1
              Browser.test_the_edge)
+process_test("js: the edge in Chromium's next IndexedDB" js_test.py FULL CORES 1
+             Browser.test_indexeddb_on_sqlite)
 process_test("js: three tabs count exactly while leaders crash and freeze"
              js_test.py FULL TIMED SECONDS 1800 CORES 1
              Browser.test_failing_leaders)
@@ -96,6 +102,7 @@ process_test("js: a client watches a bucket" js_test.py FULL
              Package.test_watches)
 process_test("http: documents, registers, batches and queries" http_test.py
              Objects)
+process_test("http: what proxies and generated clients send" http_peers_test.py)
 process_test("http: generated histories give the values that Python gets"
              http_test.py FULL Histories)
 process_test("http: failing nodes" http_test.py FULL Failures)

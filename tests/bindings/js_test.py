@@ -46,6 +46,12 @@ class Browser(Installed):
     def test_the_edge(self):
         self.run_program("node", "browser.test.mjs")
 
+    def test_indexeddb_on_sqlite(self):
+        """Chromium is moving there from LevelDB."""
+        for test in "browser.test.mjs", "damage.test.mjs":
+            self.run_program("node", test, env={
+                **os.environ, "CHROMIUM_FEATURES": "IdbSqliteBackingStore"})
+
     def test_failing_leaders(self):
         self.run_program("node", "leaders.test.mjs")
 
@@ -160,6 +166,12 @@ class Package(Installed):
         self.run_program(ROOT / "src/js/node_modules/.bin/tsc", "--strict",
                          "--module", "nodenext", "manual.ts")
         self.assertIn("tea", self.run_program("node", "manual.js"))
+        # Such a project gets the browser's types from "dovetail".
+        (self.folder / "server.ts").write_text(
+            text.replace('from "dovetail"', 'from "dovetail/node"'))
+        self.run_program(ROOT / "src/js/node_modules/.bin/tsc", "--strict",
+                         "--module", "esnext", "--moduleResolution", "bundler",
+                         "--noEmit", "server.ts")
 
 
 class Histories(Installed):

@@ -45,7 +45,7 @@ BAD_FILES = [
     ('id,n\n\udce9,1\n', "--encoding", 0),
     ('id,n,n\n', "has it twice", 0),
     ('sku,n\n1,2\n', 'no row has the column "id"', 0),
-    ('ID,n\nde,1\nid,n\nit,3\n', "pass --key ID, or --header-line 3", 0),
+    ('sku,n\nde,1\nid,n\nit,3\n', "pass --key sku, or --header-line 3", 0),
     ('id,n\n1,2\n2,' + "9" * 2**23, "line 3: the row is longer than", 1),
 ]
 # A file, its options, the keys that it gives, and a note.
@@ -54,6 +54,7 @@ DOUBTFUL_FILES = [
      "2 rows have fewer cells than the header, and the missing ones are empty: "
      "lines 2, 3"),
     ("id,n\na,1\nTotal,1\n", (), ["Total", "a"], "line 3 looks like a row of"),
+    ("ID,n\nde,1\nid,2\n", (), ["de", "id"], ""),
     ("```csv\nid,n\na,1\n```\n", (), ["a"], ""),
     ("Bank,X\nid,n\na,1\n", ("--header-line", "2"), ["a"], ""),
     ("Bank,X\n\nid,n\na,1\n", (), ["a"], "the header is on line 3"),

@@ -10,14 +10,27 @@ from fixture import ClusterCase, dovetail, main, unique
 
 SUITE = Path("/usr/share/json-schema-test-suite/tests/draft7")
 # The files of the suite of which at least one schema must be accepted.
-KEYWORDS = {"additionalProperties", "boolean_schema", "const", "enum", "items",
-            "maxItems", "maxLength", "maximum", "minItems", "minLength",
-            "minimum", "pattern", "properties", "required", "type"}
+KEYWORDS = {"additionalProperties", "allOf", "boolean_schema", "const", "enum",
+            "exclusiveMaximum", "exclusiveMinimum", "items", "maxItems",
+            "maxLength", "maximum", "minItems", "minLength", "minimum",
+            "pattern", "properties", "required", "type"}
 # Debian's Python has the package, and may not be the one that runs this.
 VALIDATE = """import json, sys, jsonschema
 json.dump([[jsonschema.Draft7Validator(schema).is_valid(it) for it in values]
            for schema, values in json.load(sys.stdin)], sys.stdout)"""
 SCALARS = [None, True, False, 0, 1, 1.0, -3, 2.5, 1e3, "", "a", "ab", "ü😀", "1"]
+MATCH = """const [patterns, texts] = JSON.parse(process.argv[1]);
+console.log(JSON.stringify(patterns.map(
+  (pattern) => texts.map((it) => new RegExp(pattern, "u").test(it)))));"""
+PATTERNS = [
+    r"\S", r"^\S+$", r"^.*$", r"^.$", r"^[\w\s]+$", r"^[^\s]+$", r"^[\S ]*$",
+    r"^[a-z\u00C0-\u017F]+$", r"\p{Letter}", r"^\P{L}+$", r"\p{Script=Greek}",
+    r"^.{1,2000}$", r"^[\p{L}\p{N} ]{1,1000}$", r"^\w{2}$", r"^\S{2,}$",
+    r"^(?<year>\d{4})$", r"\ud83d\ude00", r"^\u{1F600}$", r"\bb", r"[\b]",
+    r"b$", r"^b", r"^[\w-]+$", r"[[]", r"\cJ", r"\x61\/", r"^\D\W$"]
+TEXTS = ["", "ab", "a b", "a\u00a0b", "\u00a0", "a\u3000b", "\ufeff", "\v",
+         "\u0085", "a\rb", "a\nb", "ab\n", "a\u2028b", "größe", "λ", "😀", "2027",
+         "٢٠٢٧", "a-b", "[", "\b", "a/", "é" * 1000, "a" * 1001, "a" * 2001]
 TYPES = ["null", "boolean", "integer", "number", "string", "array", "object"]
 
 
@@ -88,7 +101,14 @@ class Comparison(ClusterCase):
                         self.assertEqual(
                             got, [it["valid"] for it in group["tests"]],
                             (group["description"], is_atomic))
-        self.assertLessEqual(KEYWORDS, compared)
+        self.assertEqual(KEYWORDS - compared, set())
+
+    def test_patterns_mean_what_they_mean_in_javascript(self):
+        expected = json.loads(self.run_program(
+            "node", "-e", MATCH, json.dumps([PATTERNS, TEXTS])))
+        for pattern, verdicts in zip(PATTERNS, expected, strict=True):
+            self.assertEqual(self.verdicts({"pattern": pattern}, TEXTS, False),
+                             verdicts, pattern)
 
     def test_generated_schemas(self):
         chance = random.Random(1)

@@ -1,14 +1,24 @@
 """Nodes and edges keep documents within their schemas (docs/schemas.md)."""
 
 import json
+import re
 import shlex
 import subprocess
 
-from fixture import BIN, blocks, dovetail, harness, main, unique
+from fixture import BIN, ROOT, blocks, dovetail, harness, main, unique
 from web_fixture import WebCase
 
 ITEM = json.loads(blocks("docs/schemas.md", "json")[0])
 TEA = {"title": "Tea", "createdBy": "ann"}
+# Valid values for each field of exported_schemas.json, and an invalid one.
+EXPORTED_FIELDS = {
+    "name": ["a", ""], "nick": ["a", None, 1], "email": ["a@example.com", 1],
+    "id": ["8f14e45f-ceea-467f-a0e6-1c1b2d3e4f50", 1],
+    "at": ["2027-01-05T10:00:00Z", 1], "day": ["2028-02-29", 1],
+    "price": [1e-300, 0], "count": [-1, 1.5], "state": ["done", "later"],
+    "level": [1, "top", 2], "done": [True, None], "tags": [["a"], [1]],
+    "scores": [{"a": 1}, {"a": "b"}], "address": [{"town": "Linz"}, {}],
+    "billing": [{"town": "Linz"}, None, {}]}
 
 
 def save_lines(item):
@@ -264,11 +274,43 @@ class Commands(SchemaCase):
             self.assertEqual(json.loads(shown)["schema"], schema)
         for text, why in (
                 ("", "JSON"), ("[]", "must be an object"),
-                ('{"anyOf": []}', "two valid edits"),
-                ('{"properties": {"a": {"pattern": "(?=a)"}}}', "RE2"),
+                ('{"not": {}}', "two valid edits"),
+                ('{"properties": {"a": {"pattern": "(?=a)"}}}', "lookahead"),
                 (json.dumps({"title": "x" * 17_000}), "16384")):
             file.write_text(text)
             self.assertIn(why, self.fails("schema", "set", unique(), file))
+
+    def test_exports_of_zod_pydantic_and_typebox(self):
+        exports = json.loads(
+            (ROOT / "tests/bindings/exported_schemas.json").read_text())
+        file = self.folder / unique("schema")
+        for tool, schema in exports.items():
+            bucket = unique()
+            file.write_text(json.dumps(schema))
+            said = self.cli("schema", "set", bucket, file).stderr
+            self.assertRegex(said, '`default` is not filled in: .*"/done"')
+            self.assertEqual('never incremented: "/count"' in said,
+                             "zod" in tool)
+            self.everywhere("schema", "show", bucket, printing="billing")
+            item = self.db.bucket(bucket).json("k")
+            item.write({name: it[0] for name, it in EXPORTED_FIELDS.items()})
+            for name, (*valid, invalid) in EXPORTED_FIELDS.items():
+                with self.subTest(tool=tool, name=name):
+                    for value in valid:
+                        item.set("/" + name, value)
+                    self.assertRaises(dovetail.InvalidArgument, item.set,
+                                      "/" + name, invalid)
+
+    def test_all_problems_are_listed_at_once(self):
+        file = self.folder / unique("schema")
+        file.write_text(json.dumps({"properties": {
+            "a": {"uniqueItems": True}, "b": {"pattern": "(?i)b"},
+            "c": {"anyOf": [{"required": ["x"]}, {"required": ["y"]}]},
+            "d": {"$ref": "#/properties/d"},
+            "e": {"oneOf": [{"type": "integer"}, {"type": "number"}]}}}))
+        self.assertEqual(
+            re.findall(r'"/properties/(.)/', self.fails("schema", "set", "b",
+                                                        file)), list("abcde"))
 
     def test_only_an_admin_changes_schemas(self):
         bucket = self.new_bucket()

@@ -1,5 +1,6 @@
 """End users share lists by the rules of docs/sharing.md, on real nodes."""
 
+import contextlib
 import json
 import random
 import time
@@ -167,7 +168,7 @@ class Calls(SharingCase):
     def test_the_condition_is_part_of_the_rule(self):
         def rules():
             lines = self.cli("rights", "--json").stdout.splitlines()
-            return [(it["prefix"], it["if_member"], it["rights"])
+            return [(it["prefix"], it.get("if_member"), it["rights"])
                     for it in map(json.loads, lines) if it["bucket"] == "two"]
 
         rule = "user/*", "read", "two", "{l:$*}", "--if-member"
@@ -176,16 +177,35 @@ class Calls(SharingCase):
         self.cli("revoke", *rule, "a")
         self.assertEqual(rules(), [("{l:$*}", "a", "none"),
                                    ("{l:$*}", "b", "read")])
-        for mistake in ("--if-member", "c"), ("--if-member", "a"):
-            done = self.cli("revoke", *rule[:-1], *mistake)
-            self.assertRegex(done.stderr, "still.* --if-member b")
+        self.cli("revoke", *rule, "a")
+        done = self.cli("revoke", *rule, "c", check=False)
+        self.assertRegex(done.stderr, "--if-member b` would still allow")
+        self.assertEqual(done.returncode, 1)
+        self.assertIn("--if-member b",
+                      self.cli("revoke", "user/*", "all", "two").stdout)
+        self.assertEqual({it[2] for it in rules()}, {"none"})
+
+    def test_a_denial_can_end(self):
+        tag = self.new_list("zed")
+        said = self.cli("deny", "user/zed", "--for", "6s").stdout
+        self.assertRegex(said, r"is denied.* until \d{4}-")
+        self.everywhere("rights", printing="user/zed")
+
+        def is_admitted():
+            with contextlib.suppress(dovetail.Error):
+                return item(self.user("zed", timeout=5), tag).read() == "tea"
+
+        self.assertTrue(not is_admitted()
+                        or "user/zed" not in self.cli("rights").stdout)
+        harness.wait_until(is_admitted, "the end of the denial")
+        self.assertNotIn("user/zed", self.cli("rights").stdout)
 
     def test_rights_corrects_a_name_that_no_user_has(self):
         for who, advice in (("bob", "user/"), ("user/auth0|b", "auth0%7Cb")):
             done = self.cli("rights", "--as", who, "read", "lists")
             self.assertRegex(done.stdout, f"^no: .*{advice}")
 
-    def test_grant_refuses_or_warns_of_rules_that_reach_too_far(self):
+    def test_grant_refuses_rules_that_reach_too_far(self):
         for words, reason in (
                 ("user/* read b {l:$*}", "without --if-member"),
                 ("user/* write b {l:$*} --if-member s", "change the set"),
@@ -199,8 +219,10 @@ class Calls(SharingCase):
                               ("{t:$teams}", "{$*} --if-member editors")):
             rule = "grant", "user/*", "read", unique()
             self.assertEqual(self.cli(*rule, first).stderr, "")
-            self.assertIn("also matches tags",
-                          self.cli(*rule, *second.split()).stderr)
+            done = self.cli(*rule, *second.split(), check=False)
+            self.assertIn("also matches tags", done.stderr)
+            self.assertEqual(self.cli("rights").stdout.count(rule[-1] + " "), 1)
+            self.cli(*rule, *second.split(), "--shared")
 
 
 class Edges(SharingCase):

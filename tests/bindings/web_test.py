@@ -171,11 +171,12 @@ class Users(UserCase):
                     f"Sec-WebSocket-Key: {'A' * 22}==\r\n\r\n".encode())
                 self.assertEqual(connection.recv(1000).split()[1], status)
 
-    def test_grant_warns_of_a_rule_that_all_users_share(self):
-        for prefix, warning in (("{u:}", "all users share"),
-                                ("$sub:", "without a {tag}")):
-            self.assertIn(warning, self.cli("grant", "user/*", "read", "other",
-                                            prefix).stderr)
+    def test_grant_refuses_a_rule_that_all_users_share(self):
+        rule = "grant", "user/*", "read", "other"
+        done = self.cli(*rule, "{u:}", check=False)
+        self.assertIn("all users would share", done.stderr)
+        self.assertNotIn("other", self.cli("rights").stdout)
+        self.assertIn("without a {tag}", self.cli(*rule, "$sub:").stderr)
 
     def test_unsafe_settings_are_refused(self):
         usual = {"--web-listen": "127.0.0.1:0", "--jwt-audience": "a",

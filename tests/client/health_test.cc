@@ -61,6 +61,14 @@ TEST_CASE("Health: each threshold has its finding") {
   }
 }
 
+TEST_CASE("Health: a schema that is not enforced, and an unsafe rule") {
+  ClusterView view = SimulatedView(3);
+  view.members[1].health->schema_fault = "bucket b: unknown keyword";
+  view.rule_faults = {"it lets members change the set"};
+  CHECK(Kinds(view) == "critical unenforced_schema, degraded unsafe_rule");
+  CHECK(Assess(view).findings[0].nodes == std::vector<std::string>{"n2"});
+}
+
 TEST_CASE("Health: the keys of the token issuer") {
   const struct {
     net::TokenKeysReport keys;

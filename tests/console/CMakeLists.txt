@@ -15,16 +15,19 @@ process_test("console: four faults are all named" health_test.py FULL)
 process_test("console: the page in Chromium" page_test.py FULL)
 process_test("console: alerts and dashboard on Prometheus" monitoring_test.py FULL)
 process_test("containers: all addresses change" containers_test.py)
+process_test("containers: a first node that has lost its disk rejoins"
+             first_node_test.py FULL)
+process_test("real: other local accounts are refused" local_group_test.py)
 process_test("containers: cgroup limits size the node" cgroups_test.py)
 process_test("containers: rolling updates can rely on /caught-up"
              copies_test.py FULL Probe)
 process_test("containers: a copied volume is refused" duplicate_test.py Quick)
 process_test("containers: a copied volume takes over only on request"
              duplicate_test.py FULL Full)
-process_test("containers: a pinned volume is refused at another address"
+process_test("containers: a copy is refused while its original is down"
              pinned_test.py Quick)
 process_test("containers: a pinned volume moves only on request"
-             pinned_test.py FULL Full Older)
+             pinned_test.py FULL Full Moved Older)
 process_test("health: complete copies are counted" copies_test.py Quick)
 process_test("health: a wait for an operator names its remedy"
              copies_test.py FULL SECONDS 1800 Stuck)

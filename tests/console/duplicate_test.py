@@ -16,7 +16,8 @@ class Duplicate(Scenario):
         self.cli("bucket create kept --w all --strict")
         self.fill()
         self.copy = self.new_node("copy", node="c", identity="")
-        self.configure(self.copy, join=self.copy.address)
+        # So that it starts, and meets its original.
+        self.configure(self.copy, join=self.copy.address, pin_address="false")
         self.cluster.kill(self.original)
         shutil.copytree(self.original.data, self.copy.data)
         self.restart_original()

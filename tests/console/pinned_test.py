@@ -1,4 +1,4 @@
-"""A volume with a pinned address starts elsewhere only on request."""
+"""A copied or pinned volume starts elsewhere only on request."""
 
 import os
 import shutil
@@ -6,6 +6,7 @@ from pathlib import Path
 from unittest import mock
 
 from console_case import harness, main
+from cluster import Place
 from scenario import Scenario
 
 
@@ -51,7 +52,7 @@ class Pinned(Scenario):
 
 
 class Quick(Pinned):
-    settings = {"pin_address": "true"}
+    settings = {}
 
     def test_a_copy_is_refused_while_its_original_is_down(self):
         self.check_refused(self.copy, self.original.peer_address)
@@ -89,6 +90,7 @@ class Full(Pinned):
         self.cluster.kill(self.original)
         shutil.rmtree(self.copy.data)
         shutil.copytree(self.original.data, self.copy.data)
+        self.configure(self.copy, pin_address="false")
         self.restart(self.copy)
         self.check_member(self.copy)
 
@@ -100,10 +102,40 @@ class Full(Pinned):
         self.check_member(self.copy)
 
 
+class Moved(Pinned):
+    """The original's own files, as in a snapshot of its disk."""
+    settings = {}
+
+    def check_needs_consent(self, saying):
+        self.cluster.launch(self.original)
+        self.assertEqual(self.original.process.wait(harness.limit(30)), 2)
+        self.assertRegex(self.original.log_tail(1), saying + ".*--take-over")
+        for flags in ("--take-over", ""):
+            self.restart(self.original, flags)
+
+    def test_another_host_name(self):
+        inside = ("unshare", "--map-root-user", "--uts", "sh", "-c",
+                  'hostname clone && exec "$@"', "sh")
+        if not harness.works([*inside, "true"]):
+            self.skipTest("no process can have a host name of its own here")
+        self.original.place = Place(inside=inside)
+        self.check_needs_consent("host clone")
+
+    def test_another_advertised_name(self):
+        self.configure(self.original, advertise="localhost")
+        self.check_needs_consent('advertise "localhost"')
+
+    def test_another_address_alone_needs_no_consent(self):
+        self.configure(self.copy, data_dir=self.original.data)
+        self.restart(self.copy)
+        self.check_member(self.copy)
+
+
 class Older(Pinned):
     settings = {}
 
     def test_the_setting_refuses_a_copy_from_before_the_pin(self):
+        Path(self.copy.data, "VOLUME").unlink()
         self.configure(self.copy, pin_address="true")
         self.check_refused(self.copy, self.original.peer_address)
 

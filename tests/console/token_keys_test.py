@@ -33,8 +33,8 @@ class KeyCase(Scenario):
         self.cache = Path(self.node.data, "JWKS")
         self.boot()
         self.wait(lambda: self.cluster.run(
-            ["grant", "user/*", "read,list,write", "notes"], self.node,
-            check=False).returncode == 0, "the rule")
+            ["grant", "user/*", "read,list,write", "notes", "--shared"],
+            self.node, check=False).returncode == 0, "the rule")
 
     def restart_node(self):
         self.cluster.kill(self.node)

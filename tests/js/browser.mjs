@@ -5,7 +5,7 @@ import { once } from "node:events";
 import { readFile } from "node:fs/promises";
 import { createServer } from "node:http";
 import { extname, join } from "node:path";
-import { getuid } from "node:process";
+import { env, getuid } from "node:process";
 
 import puppeteer from "puppeteer-core";
 
@@ -26,6 +26,7 @@ export function launch(browser = "chrome", extraPrefsFirefox = {}) {
     "--disable-gpu",
     "--disable-quic",
     "--disable-component-update",
+    `--enable-features=${env.CHROMIUM_FEATURES ?? ""}`,
   ];
   if (getuid() === 0) args.push("--no-sandbox");
   return puppeteer.launch({

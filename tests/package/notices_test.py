@@ -18,10 +18,10 @@ OWN = {*LAYERS, "dovetail", "dovetail.h", "dovetail_edge.h"}
 SHARED = {"Python.h", "absl", "benchmark", "capnp", "cjose", "csv.h", "kj",
           "lua.hpp", "mpack.h", "openssl", "prometheus", "re2", "spdlog",
           "zstd.h", "zstd_errors.h"}
-SYSTEM = {"arpa", "dirent.h", "fcntl.h", "iconv.h", "ifaddrs.h", "linux",
-          "netdb.h", "netinet", "nmmintrin.h", "poll.h", "pthread.h", "sched.h",
-          "semaphore.h", "signal.h", "spawn.h", "stdbool.h", "stddef.h",
-          "stdint.h", "sys", "unistd.h"}
+SYSTEM = {"arpa", "dirent.h", "fcntl.h", "grp.h", "iconv.h", "ifaddrs.h",
+          "linux", "netdb.h", "netinet", "nmmintrin.h", "poll.h", "pthread.h",
+          "pwd.h", "sched.h", "semaphore.h", "signal.h", "spawn.h", "stdbool.h",
+          "stddef.h", "stdint.h", "sys", "unistd.h"}
 NO_NOTICE_REQUIRED = {"boost"}
 ONLY_IN_WEBASSEMBLY = {"sha2.h"}  # src/js/build.py writes those notices
 # The first component of a path; the C++ library's headers do not match.

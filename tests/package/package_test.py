@@ -29,6 +29,8 @@ print(list(dovetail.connect().bucket("shop").set("cart:1")))"""
 NOTIFY = "/run/notify"
 DATA = "/var/lib/dovetail"
 SETTINGS = "/etc/dovetail/dovetail.toml"
+DEFAULTS = "/etc/default/dovetaild"
+INSTALLER = "installer"
 PACKAGES = ("dovetail", "dovetail-server", "libdovetail1", "libdovetail-dev")
 SECONDS_MAX = 60
 EXPOSURE_MAX = 20  # tenths, of systemd-analyze security: 0 to 100
@@ -103,8 +105,18 @@ def check_unit(machine: Machine) -> None:
                 f"--threshold={EXPOSURE_MAX}", UNIT)
 
 
-def check_service(machine: Machine) -> None:
+def check_accounts(machine: Machine, is_open: bool) -> None:
+    for user, may in ((INSTALLER, True), ("nobody", is_open)):
+        said = machine.run("setpriv", f"--reuid={user}", "--regid=nogroup",
+                           "--clear-groups", "sh", "-c",
+                           "dovetail set read shop cart:1 || :")
+        require(("milk" if may else "local_group") in said, f"{user}: {said}")
+
+
+def check_service(machine: Machine, is_open: bool = False) -> None:
     """The node says when it is ready, serves, and ends when told to."""
+    file = machine.setting("EnvironmentFile").lstrip("-")
+    environment = machine.run("sh", "-c", f"grep -sv '^#' {file} || :").split()
     with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as manager:
         manager.bind(machine.path(NOTIFY))
         os.chmod(machine.path(NOTIFY), 0o777)
@@ -113,7 +125,8 @@ def check_service(machine: Machine) -> None:
         node = subprocess.Popen(
             ["chroot", machine.root, "setpriv", f"--reuid={user}",
              f"--regid={user}", "--clear-groups", "--no-new-privs", "env",
-             f"NOTIFY_SOCKET={NOTIFY}", *machine.setting("ExecStart").split()],
+             f"NOTIFY_SOCKET={NOTIFY}", *environment,
+             *machine.setting("ExecStart").split()],
             stdin=subprocess.DEVNULL)
         try:
             told = manager.recv(4096).decode()
@@ -123,6 +136,7 @@ def check_service(machine: Machine) -> None:
                                "bread && dovetail set read shop cart:1")
             require(said == "ok, 1 acknowledgement, on disk\n{bread, milk}\n",
                     said)
+            check_accounts(machine, is_open)
             said = machine.run("/usr/bin/python3", "-c", PYTHON_READ)
             require(said == "['bread', 'milk']\n", said)
             machine.run("dovetail-bench", "--records=100", "--operations=100")
@@ -134,6 +148,14 @@ def check_service(machine: Machine) -> None:
             require(node.wait(SECONDS_MAX) == 0, "the node did not end well")
         finally:
             node.kill()
+            os.remove(machine.path(NOTIFY))
+
+
+def check_upgrade(machine: Machine) -> None:
+    """From a release that admitted every account."""
+    os.remove(machine.path(DEFAULTS))
+    machine.run("sh", "-c", "dpkg --install /tmp/dovetail-server*.deb")
+    check_service(machine, is_open=True)
 
 
 def check_first_screen(machine: Machine) -> None:
@@ -162,7 +184,6 @@ def check_linked_data(machine: Machine) -> None:
         touch {" ".join(kept)}
         dpkg --install /tmp/dovetail-server*.deb""")
     machine.run(*machine.setting("ExecStartPre").lstrip("+").split())
-    os.remove(machine.path(NOTIFY))
     check_service(machine)
     machine.run("dpkg", "--purge", "dovetail-server")
     left = machine.run("find", f"{DATA}/", "-type", "f").split()
@@ -201,9 +222,11 @@ def check(packages: str, directory: str) -> None:
     for package in glob.glob(os.path.join(packages, "*.deb")):
         run("cp", package, machine.path("/tmp"))
     check_old_runtime(machine)
-    machine.run("sh", "-c", "dpkg --install /tmp/*.deb")
+    machine.run("useradd", INSTALLER)
+    machine.run("sh", "-c", f"SUDO_USER={INSTALLER} dpkg --install /tmp/*.deb")
     check_unit(machine)
     check_service(machine)
+    check_upgrade(machine)
     check_first_screen(machine)
     check_completion(machine)
     for name in ("dovetail", "dovetail-bench"):

@@ -164,7 +164,7 @@ process_test("real: nodes restart one after the other and no call fails"
 process_test("real: wrong paths, an unread log and deleted data are handled"
              mistakes_test.py)
 process_test("real: a reinstalled or foreign node changes no cluster"
-             origin_test.py common_mistakes founders_apart)
+             origin_test.py common_mistakes seed_is_down founders_apart)
 process_test("real: with any disk, settings and address a node joins or is refused"
              origin_test.py FULL all_mistakes)
 process_test("real: a cluster reaches three copies, and recovers from two lost owners"

@@ -78,7 +78,7 @@ def frozen_original(site):
     site.processes["c"].send_signal(signal.SIGSTOP)
     bulk.await_unreachable(site, "a", "c")
     shutil.copytree("c", "c2")
-    site.start("c2")
+    site.start("c2", "--take-over")
     site.soon("a", f"set add b k x {bulk.ALL}")
 
 

@@ -66,12 +66,14 @@ def all_replaced(site):
     for machine, command, says, status in (
             ("d", "create part --to repo", "partitions", 1),
             ("", "list repo", r"\A(?![\s\S]*part\b)", 0),
-            ("", f"verify {paths(made)}", "no complete copy", 0),
+            ("", f"verify {paths(made)}", "no complete copy.*--partial", 1),
+            ("", f"verify {paths(made)} --partial", "no complete copy", 0),
             ("", "export backups/d/part b", "--partial", 1),
             ("", "export backups/d/part b --partial", "", 0),
             ("x", "undelete backups/d/part b", "--partial", 1),
             ("x", "undelete backups/d/part b --partial", "", 0),
-            ("x", "restore backups/d/part", "no complete copy", 0)):
+            ("x", "restore backups/d/part", "no complete copy.*--partial", 1),
+            ("x", "restore backups/d/part --partial", "no complete copy", 0)):
         if machine and machine not in site.processes:
             site.found(machine)
         site.run(machine, f"backup {command}", says, status)

@@ -94,10 +94,9 @@ def restored(site, arguments):
     flags, site.flags = site.flags, ""
     site.found(machine)
     site.flags = flags
-    said = site.run(machine, f"backup restore {arguments}", ": restored")
+    site.run(machine, f"backup restore {arguments}", ": restored")
     found = contents(site, machine)
     site.kill(machine)
-    harness.require("no complete copy" not in said, f"{arguments} is partial")
     return found
 
 

@@ -206,14 +206,15 @@ def member_is_out(site):
 
 
 def member_cannot_be_asked(site):
-    """As through a tunnel, where the undelete must still work."""
+    """As through a tunnel."""
     site.found("a")
     site.run("a", "counter add b stock 100")
     site.run("a", "backup create mon --to repo")
     site.kill("a")
     site.start("a", f"--advertise {site.address('nowhere')}")
     site.soon("a", "bucket clear b --yes")
-    site.run("a", STEPS["U"], "(?s)warning: cannot check.*1 restored")
+    site.run("a", STEPS["U"], "cannot check.*advertised addresses", 3)
+    bulk.require_same(bulk.contents(site, "a"), set(), "after the refusal")
 
 
 def record_follows_the_data(site):

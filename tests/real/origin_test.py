@@ -74,6 +74,7 @@ def try_mistakes(site, mistakes):
     site.kill("c")
     shutil.copytree("c", "old")
     ring = ring_of(site, "a")
+    site.flags = "--pin-address=false"  # or no copy would get as far as a peer
     for mistake in mistakes:
         try_mistake(site, *mistake)
         for machine in "ab":
@@ -94,6 +95,14 @@ def common_mistakes(site):
 def all_mistakes(site):
     try_mistakes(site, [(*rest, address) for address, *rest
                         in itertools.product(ADDRESSES, DISKS, SETTINGS)])
+
+
+def seed_is_down(site):
+    """An empty node that is to join takes no write as a cluster of its own."""
+    site.found("b")
+    site.kill("b")
+    site.start("b", site.join("a"))
+    harness.require(not site.running("b"), "it serves without its cluster")
 
 
 def founders_apart(site):
@@ -149,5 +158,5 @@ def two_owners_lost(site):
 
 if __name__ == "__main__":
     sys.exit(by_hand.main(__doc__, common_mistakes, all_mistakes,
-                          founders_apart, grown_from_one, two_owners_lost,
-                          few_partitions))
+                          seed_is_down, founders_apart, grown_from_one,
+                          two_owners_lost, few_partitions))

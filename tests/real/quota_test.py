@@ -44,7 +44,7 @@ def usage_and_clear(site):
     harness.require(count() == 5000, f"{count()} objects are left")
     site.interrupt("a", "bucket clear b --yes", lambda: count() < 5000)
     site.kill("d")
-    site.run("a", "bucket clear b --yes --json", '"deleted":[1-9]')
+    site.run("a", "bucket clear b --yes", "d may still have others", 4)
     harness.require(count() == 0, f"{count()} objects are left")
     await_usage(site, "a", "b", 0, 0)
     await_usage(site, "a", "bb", 200, 20_000)

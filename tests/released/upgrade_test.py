@@ -107,10 +107,11 @@ def grown_from_released_node(options, directory):
         cluster.kill(b)
         restart(cluster, a)
         cluster.run("grant client/web read b".split(), a)
-        warning = cluster.run(FINISH.split(), a).stderr
-        harness.require("node b is unreachable" in warning, "no warning")
-        cluster.run(FINISH.split(), a)
+        refused = cluster.run(FINISH.split(), a, check=False)
+        harness.require(refused.returncode == 1
+                        and "node b is unreachable" in refused.stderr, refused)
         restart(cluster, b)
+        expect(cluster, a, FINISH)
         expect_types(cluster, True)
 
 

@@ -33,7 +33,7 @@ TEST_CASE("A backup needs the features that its settings use, and no others") {
     return config.schemas.Set(kNode, 1, {"b", "", "{}"});
   };
   const std::vector<std::pair<Feature, Change>> cases = {
-      {Feature::kUsers, rule({"user/*", "b", ""}, "read")},
+      {Feature::kUsers, rule({"user/ann", "b", ""}, "read")},
       {Feature::kSharing, rule({"user/*", "b", "{l:$*}$?viewers"}, "read")},
       {Feature::kBackupPermission, rule({"client/job", "*", ""}, "backup")},
       {Feature::kAudit, audit},

@@ -358,15 +358,15 @@ TEST_CASE("Crowded leaf: a whole batch adds to a counter of 50,000 writers") {
   CHECK(cluster.Show(0, Type::kCounter, "c") == "51000");
 }
 
-TEST_CASE("Crowded leaf: a batch that the first release took is still taken") {
+TEST_CASE("Crowded leaf: no client can make a batch pass over it for long") {
   Cluster cluster(2);
   for (int i = 0; i < 2; ++i) {
     REQUIRE(cluster.Write(0, BlindWrite(crdt::kValueBytesMax, 'x')).ok());
   }
   const std::vector<crdt::Operation> batch(
       crdt::kOperationsPerBatchMax, Op(Type::kMultiValue, Verb::kWrite, "k"));
-  CHECK(RefusedBy(WriteBy(cluster, AuthorId{1}, batch), "kDotsPassed"));
-  CHECK(WriteBy(cluster, AuthorId::kTrusted, batch) == absl::OkStatus());
+  for (const AuthorId author : {AuthorId{1}, AuthorId::kTrusted})
+    CHECK(RefusedBy(WriteBy(cluster, author, batch), "kDotsPassed"));
 }
 
 // The asker threw each answer away, since too much had changed meanwhile.

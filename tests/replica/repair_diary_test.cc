@@ -77,9 +77,9 @@ TEST_CASE("Diary: quarantine has a reason and an end, and so has mending") {
   REQUIRE(cluster.Differences() == "");
   CheckSaid(cluster,
             {"partition 0: quarantined, rejecting all requests: ",
-             "partition 0: left quarantine after all rows were verified",
              "partition 0: rows are missing or corrupt; restoring them "
              "from other owners",
+             "partition 0: left quarantine after all rows were verified",
              "partition 0: repaired, with 1 values restored"});
 }
 

@@ -208,7 +208,7 @@ TEST_CASE("Rights: there is a limit, and a denial is the last thing to go") {
   RightsTable a, b;
   const auto connect = static_cast<RightsMask>(Right::kConnect);
   REQUIRE(a.Change(NodeId{1}, 1, {{"client/zz", "", ""}, connect, false}).ok());
-  for (size_t i = 1; i < kRightsMax; ++i) {
+  for (size_t i = 0; i < kRightsMax; ++i) {
     REQUIRE(
         a.Change(NodeId{1}, 1, {{"client/a", absl::StrCat(i), ""}, 1}).ok());
   }

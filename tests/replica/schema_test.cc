@@ -13,6 +13,8 @@
 #include "absl/strings/str_cat.h"
 #include "crdt/json/schema_check.h"
 #include "crdt/json/tree.h"
+#include "crdt/text.h"
+#include "replica/cluster/cluster_events.h"
 #include "replica/cluster/schema_table.h"
 #include "replica/schema/schema_patterns.h"
 #include "replica/schema/schemas.h"
@@ -259,11 +261,12 @@ TEST_CASE(
   const std::pair<const char*, const char*> cases[] = {
       {R"({"items":{"uniqueItems":true}})",
        R"("/items/uniqueItems" is not su)"},
-      {R"({"anyOf":[]})", "two valid edits"},
+      {R"({"not":{}})", "two valid edits"},
+      {R"({"anyOf":[]})", "only for literals"},
+      {R"({"type":"int","maxLength":-1})", "not negative\n  \"/type\" must"},
       {R"({"properties":{"a":{"maxItems":1}}})", "x-atomic"},
       {R"({"properties":{"a":{"enum":[[]]}}})", "x-atomic"},
-      {R"({"properties":{"a":{"pattern":"(?=a"}}})", "RE2"},
-      {R"({"properties":{"a":{"format":"email"}}})", "would not be checked"},
+      {R"({"properties":{"a":{"pattern":"(a"}}})", "not a valid regular"},
       {R"({"properties":{"a":7}})", "must be an object, true or false"},
       {R"({"requierd":[]})", "not supported"},
       {R"({"required":"a"})", "array of names"},
@@ -276,6 +279,71 @@ TEST_CASE(
         crdt::JsonSchema::Parse(text, CompileWithRe2).status();
     CHECK_MESSAGE(absl::StrContains(status.message(), reason),
                   status.ToString());
+  }
+}
+
+TEST_CASE("Schemas: one that is false or cannot be enforced allows no edit") {
+  CheckedWorld world;
+  REQUIRE(world.Write(0, kParcel).ok());
+  for (const auto& [text, code] :
+       {std::pair("false", absl::StatusCode::kInvalidArgument),
+        std::pair(R"({"later":1})", absl::StatusCode::kUnavailable),
+        std::pair(R"({"items":{"pattern":"("}})",
+                  absl::StatusCode::kUnavailable)}) {
+    const crdt::JsonSchema schema = CompileSchema(text, CompileWithRe2);
+    world.admit = [&](const JsonReplica& at, const crdt::Delta& delta) {
+      return CheckChange(schema, at.leaf, delta.leaves.at(0), "eve",
+                         [](Dot) { return absl::OkStatus(); });
+    };
+    for (const char* step : {R"("op":"set","path":"/price","value":0)",
+                             R"("op":"set","path":"/ship/n","value":0)",
+                             R"("op":"increment","path":"/stock","value":1)",
+                             R"("op":"insert","path":"/lines/0","value":0)"})
+      CHECK(world.Patch(0, absl::StrCat("[{", step, "}]")).code() == code);
+  }
+}
+
+TEST_CASE("Schemas: a change compiles one schema, and reports its fault") {
+  ClusterConfig config;
+  SettingsNotifier notifier;
+  const auto set = [&](const char* bucket, const char* text) {
+    REQUIRE(config.schemas.Set(NodeId{1}, 1, {bucket, "", text}).ok());
+    std::vector<ClusterEvent::Any> events;
+    notifier.Notify(config, events);
+    const auto buckets =
+        std::get<ClusterEvent::NewBuckets>(events.back()).buckets;
+    return &buckets->at("a").schemas->For("k")->root();
+  };
+  const crdt::SchemaRule* const compiled = set("a", R"({"required":["n"]})");
+  CHECK(notifier.schema_fault() == "");
+  CHECK(set("b", R"({"later":1})") == compiled);
+  CHECK(absl::StrContains(notifier.schema_fault(), "bucket b"));
+  set("b", "{}");
+  CHECK(notifier.schema_fault() == "");
+}
+
+TEST_CASE("Schemas: a new pattern must be portable and quick to compile") {
+  const auto check = [](const std::string& pattern, int times = 1,
+                        bool has_older_nodes = false) {
+    std::string members;
+    for (int i = 0; i < times; ++i) {
+      absl::StrAppend(&members, i == 0 ? "\"" : ",\"", i, R"(":{"pattern":)",
+                      crdt::QuoteJson(pattern), "}");
+    }
+    return CheckNewSchema(R"({"properties":{)" + members + "}}",
+                          has_older_nodes);
+  };
+  CHECK(check(R"(^[\p{L} ]{1,200}$)", 20) == absl::OkStatus());
+  CHECK(absl::IsResourceExhausted(check(R"(^x[\p{L} ]{1,200}$)")));
+  CHECK(absl::IsResourceExhausted(check("x{1,2000}")));
+  CHECK(absl::IsFailedPrecondition(check(R"(^(?<y>\d{4})$)", 1, true)));
+  // Release 0.4.0 accepted these, with RE2's meaning, which they keep.
+  for (const char* pattern : {"(?i)ab", R"(\Aab\z)", "[[:alpha:]]", R"(\pL)",
+                              R"(^\pL{2}x?[\pL]{0,50}$)"}) {
+    CAPTURE(std::string(pattern));
+    CHECK(absl::IsInvalidArgument(check(pattern)));
+    CHECK(CompileWithRe2(pattern).value()("ab"));
+    CHECK_FALSE(CompileWithRe2(pattern).value()("12"));
   }
 }
 

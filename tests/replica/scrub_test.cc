@@ -32,11 +32,14 @@ class Counting final : public replica::ForwardingStorage {
   using ForwardingStorage::ForwardingStorage;
   uint64_t rows = 0;
   uint64_t entries = 0;  // of the index, by scans
+  uint64_t bytes = 0;    // of values
 
   absl::StatusOr<std::optional<std::string>> Get(
       Family family, absl::string_view key) override {
     rows += family == Family::kRows ? 1 : 0;
-    return ForwardingStorage::Get(family, key);
+    auto value = ForwardingStorage::Get(family, key);
+    bytes += value.ok() && *value ? (*value)->size() : 0;
+    return value;
   }
   absl::Status Scan(
       Family family, absl::string_view begin, absl::string_view end,
@@ -47,6 +50,7 @@ class Counting final : public replica::ForwardingStorage {
         [&](absl::string_view key, absl::string_view value) {
           rows += family == Family::kRows ? 1 : 0;
           entries += family == Family::kIndex ? 1 : 0;
+          bytes += value.size();
           return visit(key, value);
         });
   }
@@ -195,8 +199,10 @@ TEST_CASE("Scrub: a round is spread over many turns, and does no less") {
 
 // One node in two shards on one disk, as a host runs it.
 struct Halves {
-  Halves() {
-    options.scrub_rows_per_round = 10;
+  explicit Halves(uint64_t rows_per_round = 10,
+                  absl::Duration period = ShardOptions().scrub_period) {
+    options.scrub_rows_per_round = rows_per_round;
+    options.scrub_period = period;
     const crdt::ActorId actor = crdt::MakeActorId(crdt::ActorKind::kNode, 1);
     REQUIRE(RecordActor(storage, actor).ok());
     const auto unlisted = std::make_shared<UnlistedBoard>(2, 2);
@@ -213,9 +219,15 @@ struct Halves {
       to_self.push_back(std::move(envelope.message));
     }
   }
+  void Write(const crdt::Operation& operation) {
+    const size_t shard = Index(PartitionOf("b", operation.object.key, 2));
+    shards[shard]->HandleRequest(
+        {RequestId{++requests}, Cluster::W(1), WriteRequest{{operation}}}, now);
+    EndTurn(shard);
+  }
   // Returns how many messages went from one to the other.
-  size_t Round() {
-    now.steady += absl::Seconds(1);
+  size_t Round(absl::Duration after = absl::Seconds(1)) {
+    now.steady += after;
     for (size_t i = 0; i < 2; ++i) {
       shards[i]->HandleTimers(now);
       EndTurn(i);
@@ -239,20 +251,13 @@ struct Halves {
   Counting storage{stored};
   std::vector<std::unique_ptr<Shard>> shards;
   std::deque<Message> to_self;
+  uint64_t requests = 0;
 };
 
 // Each shard read all of it, for the part that is its own.
 TEST_CASE("Scrub: the index is looked at once, whoever has its objects") {
   Halves node;
-  for (int i = 0; i < 30; ++i) {
-    const std::string key = absl::StrCat("k", i);
-    const size_t shard = Index(PartitionOf("b", key, 2));
-    node.shards[shard]->HandleRequest(
-        {RequestId{static_cast<uint64_t>(i + 1)}, Cluster::W(1),
-         WriteRequest{{Count(key, 1)}}},
-        node.now);
-    node.EndTurn(shard);
-  }
+  for (int i = 0; i < 30; ++i) node.Write(Count(absl::StrCat("k", i), 1));
   REQUIRE(node.disk.keys(Family::kIndex).size() == 30);
   node.storage.entries = 0;
   CHECK(node.Round() == 0);
@@ -275,6 +280,25 @@ TEST_CASE("Scrub: the index is looked at once, whoever has its objects") {
   CHECK(node.disk.keys(Family::kIndex).size() == 30);
 }
 
+TEST_CASE("Scrub: large values are read slowly, but within the period") {
+  constexpr uint64_t kValues = 100;
+  constexpr uint64_t kValueBytes = 200'000;
+  for (const absl::Duration period : {absl::Seconds(40), absl::Hours(24)}) {
+    Halves node(ShardOptions().scrub_rows_per_round, period);
+    for (uint64_t i = 0; i < kValues; ++i)
+      node.Write(WriteTo(absl::StrCat("k", i), std::string(kValueBytes, 'v')));
+    node.storage.bytes = node.storage.entries = 0;
+    for (int i = 0; i < 41 * 50; ++i) node.Round(absl::Milliseconds(20));
+    if (period == absl::Hours(24)) {
+      CHECK(node.storage.bytes < kValues * kValueBytes / 2);
+      continue;
+    }
+    CHECK(node.storage.entries >= kValues);
+    for (const auto& shard : node.shards)
+      CHECK(shard->stats().scrubbed_leaves >= kLeavesPerPartition);
+  }
+}
+
 // It was passed over in turns that had changed it, which were all there were.
 TEST_CASE("Scrub: a partition that changes all the time is looked at") {
   ShardOptions options;
@@ -282,7 +306,7 @@ TEST_CASE("Scrub: a partition that changes all the time is looked at") {
   Cluster cluster(1, 1, options);
   REQUIRE(cluster.Write(0, AddTo("k", {"a"})).ok());
   const uint64_t before = cluster.at(0).stats().scrubbed_leaves;
-  for (int i = 0; i < 5; ++i) {
+  for (int i = 0; i < 11; ++i) {  // the slices start small, and double
     const ClientRequest write{
         RequestId{static_cast<uint64_t>(1'000 + i)}, Cluster::W(1),
         WriteRequest{{AddTo(absl::StrCat("l", i), {"b"})}}};

@@ -50,7 +50,7 @@ TEST_CASE("RightsAdmin: no rule while a node runs an earlier release") {
   for (const bool knows : {false, true}) {
     CAPTURE(knows);
     EventLoop loop;
-    RightsAdmin admin(nullptr);
+    RightsAdmin admin(loop, nullptr);
     ClusterDriver::Events events;
     events.on_rights = [&](const auto& rules) { admin.OnRules(rules); };
     const auto a = Open(loop, 0, true, std::move(events));

@@ -68,6 +68,7 @@ add_library(dovetail_simulator STATIC
   marks.cc
   workloads/commands.cc
   workloads/conditions.cc
+  workloads/members.cc
   workloads/connections.cc
   workloads/damaged_reads.cc
   workloads/devices.cc

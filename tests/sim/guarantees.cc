@@ -33,6 +33,8 @@ const char* DescriptionOf(Guarantee guarantee) {
       return "queries find all matches";
     case Guarantee::kConditions:
       return "conditional batches are linearizable";
+    case Guarantee::kRemovedMembers:
+      return "removed members stay out";
     case Guarantee::kTtls:
       return "TTLs delete only what has expired";
     case Guarantee::kRedisWrites:

@@ -28,6 +28,7 @@ enum class Guarantee : uint8_t {
   kSchemas,
   kQueries,
   kConditions,
+  kRemovedMembers,
   kTtls,
   kRedisWrites,
   kRedisOrder,

@@ -66,7 +66,7 @@ bool PrintVerdict(const std::string& label,
 }
 
 bool VerifyInRepository(Repository& repository, const std::string& name,
-                        const Output& output) {
+                        bool partial, const Output& output) {
   const auto manifest = repository.Read(name);
   if (!manifest.ok()) return PrintVerdict(name, manifest.status(), output);
   backup::BackupSet set;
@@ -92,13 +92,15 @@ bool VerifyInRepository(Repository& repository, const std::string& name,
     if (!found.ok()) return reject(found.status());
     PrintVerdict(name, found, output);
   }
-  const absl::Status covered = CheckCoverage(set.sources(), output).status();
+  const absl::Status covered =
+      CheckCoverage(set.sources(), partial, output).status();
   return covered.ok() || reject(covered);
 }
 
 absl::StatusOr<bool> VerifyRepository(const std::string& path,
-                                      std::vector<std::string> names,
+                                      const CatalogOptions& options,
                                       const Output& output) {
+  std::vector<std::string> names = options.names;
   DOVETAIL_ASSIGN_OR_RETURN(const auto repository,
                             Repository::Open(path, Repository::Access::kRead));
   if (names.empty()) {
@@ -109,7 +111,7 @@ absl::StatusOr<bool> VerifyRepository(const std::string& path,
     return absl::FailedPreconditionError("it has no finished backup");
   bool good = true;
   for (const std::string& name : names)
-    good &= VerifyInRepository(*repository, name, output);
+    good &= VerifyInRepository(*repository, name, options.partial, output);
   return good;
 }
 
@@ -144,7 +146,8 @@ absl::StatusOr<backup::Contents> VerifyWithProgress(
 }
 
 absl::StatusOr<std::vector<CoveredCluster>> CheckCoverage(
-    const std::vector<backup::Source>& sources, const Output& output) {
+    const std::vector<backup::Source>& sources, bool partial,
+    const Output& output) {
   std::vector<CoveredCluster> clusters;
   for (const backup::Source& source : sources) {
     const auto same = std::ranges::find_if(clusters, [&](const auto& it) {
@@ -157,9 +160,14 @@ absl::StatusOr<std::vector<CoveredCluster>> CheckCoverage(
   for (auto& [its, coverage] : clusters) {
     DOVETAIL_ASSIGN_OR_RETURN(coverage, CoverageOf(its));
     if (coverage.missing.empty()) continue;
-    output.error << "dovetail: warning: these backups of cluster "
-                 << its.front().origin.cluster << " have no complete copy of "
-                 << PartitionsText(coverage.missing)
+    const std::string lack = absl::StrCat(
+        "these backups of cluster ", its.front().origin.cluster,
+        " have no complete copy of ", PartitionsText(coverage.missing));
+    if (!partial) {
+      return absl::FailedPreconditionError(
+          lack + "; add those of other nodes, or pass --partial");
+    }
+    output.error << "dovetail: warning: " << lack
                  << "; after a total loss, you need those of other nodes too\n";
   }
   return clusters;
@@ -171,12 +179,13 @@ Exit RunBackupVerify(const CatalogOptions& options, const Output& output) {
   for (const std::string& path : options.directories) {
     const absl::StatusOr<bool> verified =
         Repository::IsAt(path) || !options.names.empty()
-            ? VerifyRepository(path, options.names, output)
+            ? VerifyRepository(path, options, output)
             : VerifyNodeBackups(path, output, sources);
     good &= verified.ok() ? *verified
                           : PrintVerdict(path, verified.status(), output);
   }
-  const absl::Status covered = CheckCoverage(sources, output).status();
+  const absl::Status covered =
+      CheckCoverage(sources, options.partial, output).status();
   if (!covered.ok()) return Fail(output, OperationKind::kRead, covered);
   return good ? Exit::kOk : Exit::kFailed;
 }

@@ -17,6 +17,7 @@ struct CatalogOptions {
   std::vector<std::string> directories;  // of verify
   std::vector<std::string> names;
   size_t keep = SIZE_MAX;
+  bool partial = false;
 };
 
 Exit RunBackupList(const CatalogOptions& options, const Output& output);
@@ -31,9 +32,11 @@ struct CoveredCluster {
   std::vector<backup::Source> sources;
   backup::Coverage coverage;
 };
-// Groups backups by cluster, and warns of partitions without a complete copy.
+// Groups backups by cluster. Errors: FailedPrecondition for partitions without
+// a complete copy, which with `partial` only get a warning.
 absl::StatusOr<std::vector<CoveredCluster>> CheckCoverage(
-    const std::vector<backup::Source>& sources, const Output& output);
+    const std::vector<backup::Source>& sources, bool partial,
+    const Output& output);
 
 }  // namespace dovetail::cli
 

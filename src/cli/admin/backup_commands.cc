@@ -76,6 +76,8 @@ void AddCatalog(CLI::App& group, const ChooseLocal& choose) {
       ->add_option("--name", words->names,
                    "backup in the repository (default: all)")
       ->allow_extra_args(false);
+  verify->add_flag("--partial", words->partial,
+                   "succeed even if some partitions have no complete copy");
   CLI::App* prune =
       add("prune", "remove backups and unused files from a repository",
           RunBackupPrune);
@@ -123,6 +125,8 @@ void AddRestore(CLI::App& group, const std::string& nodes,
       "--failback", words->failback,
       "the backup's cluster was restored from this one, or has the same\n"
       "original; apply its deletes and overwrites here");
+  restore->add_flag("--partial", words->partial,
+                    "restore even if some partitions have no complete copy");
   restore->add_flag("--insecure", words->insecure,
                     "allow plaintext on non-loopback addresses");
   restore->add_option(

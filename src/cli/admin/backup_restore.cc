@@ -216,8 +216,9 @@ Exit RunRestore(const std::string& nodes, const RestoreOptions& words,
                 const Output& output) {
   backup::BackupSet set;
   const absl::Status usable = OpenAndCheck(nodes, words, output, set);
-  const auto backups =
-      usable.ok() ? CheckCoverage(set.sources(), output) : usable;
+  const auto backups = usable.ok()
+                           ? CheckCoverage(set.sources(), words.partial, output)
+                           : usable;
   if (!backups.ok())
     return Fail(output, OperationKind::kRead, backups.status());
   if (const absl::Status kept =

@@ -21,6 +21,7 @@ struct RestoreOptions {
   bool insecure = false;
   std::string node_identity;
   bool failback = false;
+  bool partial = false;
 };
 
 // `nodes`: client addresses, separated by commas.

@@ -525,15 +525,18 @@ Exit RunClusterAdmin(Client& client, const ClusterAdmin& admin,
                            : std::vector<std::string>();
   if (!unaware.ok())
     return Fail(output, OperationKind::kRead, unaware.status());
+  if (!unaware->empty()) {
+    return Fail(
+        output, OperationKind::kRead,
+        absl::FailedPreconditionError(absl::StrCat(
+            "node ", crdt::Word(unaware->front()),
+            " is unreachable, and an expiry time that has already passed "
+            "could delete the writes that it takes meanwhile; start or "
+            "remove it, and run the command again")));
+  }
   const auto plan = client.Administer(admin);
   if (!plan.ok()) return Fail(output, OperationKind::kMutation, plan.status());
   if (!previews) output.NoteEffect();
-  for (const std::string& name : *unaware) {
-    output.error << "dovetail: warning: node " << crdt::Word(name)
-                 << " is unreachable, so its upgrade is not finished. Send it "
-                    "no writes until it has reached a peer: an expiry time "
-                    "that has already passed could delete them\n";
-  }
   if (gaps.ok() && !gaps->empty()) {
     previews ? WarnOfOpenGaps(*gaps, output.error)
              : ReportClosedGaps(client, *gaps, output.error);

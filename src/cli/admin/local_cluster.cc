@@ -199,7 +199,9 @@ std::vector<std::string> ArgumentsOf(const LocalCluster& cluster, uint32_t i,
                     absl::StrCat(cluster.directory, "/", NameOf(i)),
                     "--identity", IdentityFile(cluster, NameOf(i)),
                     // Programs that have none go on working here.
-                    "--plain", "loopback"});
+                    "--plain", "loopback",
+                    // All nodes move together, as when the host is renamed.
+                    "--take-over"});
   for (uint32_t j = 0; j < cluster.nodes; ++j) {
     std::string member = absl::StrCat(NameOf(j), "=", PeerAddress(cluster, j));
     if (cluster.zones > 0) {

@@ -1,8 +1,10 @@
 #include "src/cli/admin/rights_commands.h"
 
 #include <CLI/CLI.hpp>
+#include <algorithm>
 #include <memory>
 #include <optional>
+#include <ranges>
 #include <string>
 #include <utility>
 #include <vector>
@@ -15,6 +17,7 @@
 #include "crdt/check.h"
 #include "crdt/text.h"
 #include "replica/access/rights.h"
+#include "replica/access/rule_checks.h"
 #include "src/cli/forms.h"
 #include "src/cli/guard.h"
 #include "src/client/client.h"
@@ -36,29 +39,12 @@ struct RightsWords {
   std::string bucket;
   std::string prefix;
   std::optional<std::string> set;
+  bool is_shared = false;
+  bool is_exact = false;
+  std::optional<std::string> lasts;
   std::string as;
   std::vector<std::string> asked;
 };
-
-replica::TemplateParts PartsOf(const replica::RightsPlace& place) {
-  if (!replica::IsAboutUsers(place)) return {place.prefix, std::nullopt};
-  return replica::SplitCondition(place.prefix);
-}
-
-std::string RuleText(const RightsRule& rule) {
-  const std::string who = crdt::Word(rule.place.who);
-  if (rule.place.bucket.empty()) {
-    return absl::StrCat(who, (rule.rights & kConnect) != 0
-                                 ? " may connect"
-                                 : " is denied: it may not connect");
-  }
-  std::string text = absl::StrCat(who, " ", replica::RightsText(rule.rights),
-                                  " ", crdt::Word(rule.place.bucket));
-  const auto [keys, set] = PartsOf(rule.place);
-  if (!keys.empty()) absl::StrAppend(&text, " ", crdt::Word(keys));
-  if (set) absl::StrAppend(&text, " --if-member ", crdt::Word(*set));
-  return text;
-}
 
 Json RuleJson(const RightsRule& rule) {
   const auto [keys, set] = PartsOf(rule.place);
@@ -68,89 +54,78 @@ Json RuleJson(const RightsRule& rule) {
                      ? ((rule.rights & kConnect) != 0 ? "connect" : "none")
                      : replica::RightsText(rule.rights)},
       {"bucket", rule.place.bucket},
-      {"prefix", std::string(keys)}};
+      {"prefix", rule.place.bucket.empty() ? "" : std::string(keys)}};
+  if (const uint64_t end_ms = EndOfDenial(rule.place)) json["ends_ms"] = end_ms;
   if (set) json["if_member"] = std::string(*set);
   return json;
 }
 
 void Print(const RightsRule& rule, const Output& output) {
-  output.out << (output.json ? Dump(RuleJson(rule)) : RuleText(rule)) << "\n";
+  output.out << (output.json ? Dump(RuleJson(rule)) : ToString(rule)) << "\n";
 }
 
-// A shell expands $sub within double quotes, which leaves a rule for everybody.
-void WarnOfSharedKeys(const replica::RightsPlace& place, const Output& output) {
-  if (place.who != "user/*" || place.bucket.empty() ||
-      replica::HasTagWildcard(place.prefix))
+void WarnOfMissingTag(const replica::RightsPlace& place, const Output& output) {
+  if (place.who != "user/*" || !replica::RefersToClaim(place.prefix) ||
+      absl::StrContains(absl::StrReplaceAll(place.prefix, {{"${", ""}}), '{'))
     return;
-  if (!replica::RefersToClaim(place.prefix)) {
-    output.error << "dovetail: warning: all users share these keys; to give "
-                    "each their own, "
-                    "use a prefix such as '{u:$sub}', in single quotes\n";
-  } else if (!absl::StrContains(absl::StrReplaceAll(place.prefix, {{"${", ""}}),
-                                '{')) {
-    output.error
-        << "dovetail: warning: without a {tag} in the prefix, users can choose "
-           "any "
-           "partition, and their subscriptions cost ten times as much\n";
-  }
+  output.error << "dovetail: warning: without a {tag} in the prefix, users can "
+                  "choose any partition, and their subscriptions cost ten "
+                  "times as much\n";
 }
 
-// With {$sub: beside {u:$sub}, the user `u` owns everybody's keys.
-void WarnOfOverlaps(const replica::RightsPlace& place,
-                    const std::vector<RightsRule>& rules,
-                    const Output& output) {
-  if (!replica::IsAboutUsers(place)) return;
-  for (const RightsRule& rule : rules) {
-    const replica::RightsPlace& other = rule.place;
-    if (rule.rights == 0 || !replica::IsAboutUsers(other) ||
-        (other.bucket != place.bucket && other.bucket != "*" &&
-         place.bucket != "*"))
+// The node decides. But during a rolling upgrade, one of release 0.4.0 would
+// skip these checks, and change only the rule that is named.
+absl::StatusOr<std::vector<RightsChange>> StepsOf(
+    const RightsChange& change, const std::vector<RightsRule>& rules) {
+  if (change.place.bucket.empty()) return std::vector{change};
+  if (change.give) {
+    DOVETAIL_RETURN_IF_ERROR(CheckGrant(change, rules));
+    return std::vector{change};
+  }
+  DOVETAIL_ASSIGN_OR_RETURN(const auto planned, PlanRevocation(change, rules));
+  std::vector<RightsChange> steps = {change};
+  for (const RightsRule& rule : planned | std::views::drop(1)) {
+    steps.push_back({rule.place, change.rights, /*give=*/false});
+    steps.back().is_exact = true;
+  }
+  return steps;
+}
+
+// Returns the rules that it concerns, as they are afterwards.
+absl::StatusOr<std::vector<RightsRule>> Change(Client& client,
+                                               const RightsChange& change,
+                                               const Output& output) {
+  DOVETAIL_ASSIGN_OR_RETURN(auto rules, client.Rights(net::ListRights()));
+  DOVETAIL_ASSIGN_OR_RETURN(const auto steps, StepsOf(change, rules));
+  for (const RightsChange& step : steps) {
+    const auto rule = std::ranges::find(rules, step.place, &RightsRule::place);
+    if (&step != steps.data() &&
+        (rule == rules.end() || (rule->rights & step.rights) == 0))
       continue;
-    for (const auto& [wide, narrow] :
-         {std::pair(&place, &other), std::pair(&other, &place)}) {
-      if (!replica::ReachesTagsOf(wide->prefix, narrow->prefix)) continue;
-      output.error << "dovetail: warning: the prefix "
-                   << crdt::Word(PartsOf(*wide).keys)
-                   << " also matches tags of the prefix "
-                   << crdt::Word(PartsOf(*narrow).keys)
-                   << "; begin each kind of tag with its own text, such as "
-                      "{l: or {u:\n";
-    }
+    DOVETAIL_ASSIGN_OR_RETURN(rules, client.Rights(step));
+    output.NoteEffect();
   }
+  std::erase_if(rules, [&](const RightsRule& rule) {
+    if (change.place.bucket.empty())
+      return !rule.place.bucket.empty() || rule.place.who != change.place.who;
+    return !std::ranges::contains(steps, rule.place, &RightsChange::place);
+  });
+  if (change.lasts_ms != 0 && !rules.empty() &&
+      EndOfDenial(rules.front().place) == 0) {
+    return absl::FailedPreconditionError(
+        "this node runs an earlier release, so the denial holds until you run "
+        "`dovetail admit`");
+  }
+  return rules;
 }
 
-// A mistyped condition names another rule, and leaves the real one in force.
-void WarnOfRemainingRules(const RightsChange& change,
-                          const std::vector<RightsRule>& rules,
-                          const Output& output) {
-  for (const RightsRule& rule : rules) {
-    if ((rule.rights & change.rights) != 0 &&
-        rule.place.who == change.place.who &&
-        rule.place.bucket == change.place.bucket &&
-        PartsOf(rule.place).keys == PartsOf(change.place).keys) {
-      output.error << "dovetail: warning: this rule still applies: "
-                   << RuleText(rule) << "\n";
-    }
-  }
-}
-
-// Shows the rule as it is after the change.
 Exit RunChange(Client& client, const RightsChange& change,
                const Output& output) {
-  const auto rules = client.Rights(change);
-  if (!rules.ok()) {
+  const auto rules = Change(client, change, output);
+  if (!rules.ok())
     return Fail(output, OperationKind::kMutation, rules.status());
-  }
-  output.NoteEffect();
-  if (change.give) {
-    WarnOfSharedKeys(change.place, output);
-    WarnOfOverlaps(change.place, *rules, output);
-  } else {
-    WarnOfRemainingRules(change, *rules, output);
-  }
-  for (const RightsRule& rule : *rules) {
-    if (rule.place == change.place) Print(rule, output);
-  }
+  if (change.give) WarnOfMissingTag(change.place, output);
+  for (const RightsRule& rule : *rules) Print(rule, output);
   return Exit::kOk;
 }
 
@@ -183,7 +158,7 @@ absl::StatusOr<Decision> DecideByMembership(
           const auto is_member,
           client.bucket(object.bucket).rwset(set).Contains(user, majority));
       const std::string why =
-          absl::StrCat(RuleText(rule), is_member.value ? ", and " : ", but ",
+          absl::StrCat(ToString(rule), is_member.value ? ", and " : ", but ",
                        crdt::Word(user), is_member.value ? " is" : " is not",
                        " in the rwset ", crdt::Word(set));
       if (is_member.value) return Decision{true, why};
@@ -205,7 +180,7 @@ absl::StatusOr<Decision> Decide(Client& client, const std::string& who,
     return Decision{true, "nodes and admins may do everything"};
   for (const RightsRule& rule : rules) {
     if (replica::RightsOf({rule}, who).May(right, object.bucket, object.key))
-      return Decision{true, RuleText(rule)};
+      return Decision{true, ToString(rule)};
   }
   return DecideByMembership(client, rules, who, right, object);
 }
@@ -243,7 +218,11 @@ absl::Status AddCondition(std::string set, replica::RightsPlace& place) {
 }
 
 absl::StatusOr<ClientJob> ChangeJob(const RightsWords& words, bool give) {
-  RightsChange change{{words.who, words.bucket, words.prefix}, 0, give};
+  RightsChange change{{words.who, words.bucket, words.prefix},
+                      0,
+                      give,
+                      words.is_shared,
+                      words.is_exact};
   for (std::string* word :
        {&change.place.who, &change.place.bucket, &change.place.prefix}) {
     Unguard(*word);
@@ -255,6 +234,49 @@ absl::StatusOr<ClientJob> ChangeJob(const RightsWords& words, bool give) {
   return [change](Client& client, const Output& output) {
     return RunChange(client, change, output);
   };
+}
+
+absl::StatusOr<ClientJob> DenialJob(const RightsWords& words, bool give) {
+  RightsChange change{{words.who, "", ""}, kConnect, give};
+  DOVETAIL_RETURN_IF_ERROR(replica::CheckRightsPlace(change.place));
+  if (words.lasts) {
+    DOVETAIL_ASSIGN_OR_RETURN(const int64_t ms, ParseTtl(*words.lasts));
+    change.lasts_ms = static_cast<uint64_t>(ms);
+  }
+  return [change](Client& client, const Output& output) {
+    return RunChange(client, change, output);
+  };
+}
+
+void AddRuleOptions(CLI::App& command, RightsWords& words, bool give) {
+  command
+      .add_option("WHO", words.who,
+                  "client/NAME, edge/NAME, user/SUBJECT; * for any name")
+      ->required();
+  command
+      .add_option("RIGHTS", words.rights,
+                  "comma-separated permissions: read, write, delete, list,\n"
+                  "buckets, inspect, or all of these; backup")
+      ->required();
+  command.add_option("BUCKET", words.bucket, "a bucket, or * for all")
+      ->required();
+  command.add_option("PREFIX", words.prefix,
+                     "restrict to keys with this prefix; for users, $NAME "
+                     "is a\nclaim of their token, as in '{u:$sub}',\nand $* "
+                     "the rest of the tag");
+  command
+      .add_option("--if-member", words.set,
+                  "only for users in the rwset whose key is the tag\n"
+                  "and NAME (docs/sharing.md)")
+      ->type_name("NAME");
+  if (give) {
+    command.add_flag("--shared", words.is_shared,
+                     "users are meant to reach the same keys");
+  } else {
+    command.add_flag("--exact", words.is_exact,
+                     "change only the rule with exactly this identity,\n"
+                     "bucket and prefix, even if others still allow it");
+  }
 }
 
 absl::StatusOr<ClientJob> ShowJob(RightsWords words) {
@@ -302,28 +324,9 @@ void AddRightsCommands(
     CLI::App* const command = add(
         give ? "grant" : "revoke",
         give ? "grant permissions to client/NAME, or client/* for all clients"
-             : "revoke previously granted permissions",
+             : "revoke permissions from all rules within a bucket or prefix",
         [give](const RightsWords& said) { return ChangeJob(said, give); });
-    command
-        ->add_option("WHO", words->who,
-                     "client/NAME, edge/NAME, user/SUBJECT; * for any name")
-        ->required();
-    command
-        ->add_option("RIGHTS", words->rights,
-                     "comma-separated permissions: read, write, delete, list,\n"
-                     "buckets, inspect, or all of these; backup")
-        ->required();
-    command->add_option("BUCKET", words->bucket, "a bucket, or * for all")
-        ->required();
-    command->add_option("PREFIX", words->prefix,
-                        "restrict to keys with this prefix; for users, $NAME "
-                        "is a\nclaim of their token, as in '{u:$sub}',\nand $* "
-                        "the rest of the tag");
-    command
-        ->add_option("--if-member", words->set,
-                     "only for users in the rwset whose key is the tag\n"
-                     "and NAME (docs/sharing.md)")
-        ->type_name("NAME");
+    AddRuleOptions(*command, *words, give);
   }
   CLI::App* const show =
       add("rights", "list permissions, or check whether a request is allowed",
@@ -332,19 +335,19 @@ void AddRightsCommands(
                    "check whether this identity is allowed RIGHT BUCKET [KEY]");
   show->add_option("WORDS", words->asked, "an identity; with --as, a request");
   for (const bool give : {false, true}) {
-    add(give ? "admit" : "deny",
-        give ? "allow a denied identity to connect again"
-             : "block an identity from connecting, even with a valid "
-               "certificate",
-        [give](const RightsWords& said) -> absl::StatusOr<ClientJob> {
-          const RightsChange change{{said.who, "", ""}, kConnect, give};
-          DOVETAIL_RETURN_IF_ERROR(replica::CheckRightsPlace(change.place));
-          return [change](Client& client, const Output& output) {
-            return RunChange(client, change, output);
-          };
-        })
-        ->add_option("WHO", words->who, "identity, e.g. client/web")
+    CLI::App* const command =
+        add(give ? "admit" : "deny",
+            give ? "allow a denied identity to connect again"
+                 : "block an identity from connecting, even with a valid "
+                   "certificate",
+            [give](const RightsWords& said) { return DenialJob(said, give); });
+    command->add_option("WHO", words->who, "identity, e.g. client/web")
         ->required();
+    if (give) continue;
+    command
+        ->add_option("--for", words->lasts,
+                     "end the denial after this time, such as 24h")
+        ->type_name("TIME");
   }
 }
 

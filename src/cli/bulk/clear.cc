@@ -1,9 +1,11 @@
 #include "src/cli/bulk/clear.h"
 
+#include <algorithm>
 #include <optional>
 #include <utility>
 #include <vector>
 
+#include "absl/strings/str_cat.h"
 #include "crdt/check.h"
 #include "src/cli/bulk/bulk_change.h"
 #include "src/cli/patiently.h"
@@ -39,9 +41,9 @@ absl::Status DeleteListed(Client& client, const ExportOptions& range,
 
 // No listing names the rwsets and maps that hold only removals, so each node is
 // asked for its own.
-absl::Status DeleteHidden(Client& client, const ExportOptions& range,
-                          std::ostream& notes) {
-  DOVETAIL_ASSIGN_OR_RETURN(const ClusterView view, client.Cluster());
+absl::Status DeleteHidden(Client& client, const ClusterView& view,
+                          const ExportOptions& range, std::ostream& notes) {
+  absl::Status unasked;
   ClientOptions options;
   options.name = "dovetail bucket clear";
   options.connect_timeout = absl::Seconds(1);
@@ -54,9 +56,11 @@ absl::Status DeleteHidden(Client& client, const ExportOptions& range,
                             ? client.Maintain(list)
                             : node.Maintain(list);
       if (!page.ok()) {
-        notes << "dovetail: note: the removals from empty rwsets may still "
-                 "take space on "
-              << node.member.name << ": " << page.status().message() << "\n";
+        unasked.Update(absl::UnavailableError(absl::StrCat(
+            "the objects that could be listed are deleted, but ",
+            node.member.name,
+            " may still have others: ", page.status().message(),
+            ". Run the command again when all members can be reached")));
         break;
       }
       DOVETAIL_RETURN_IF_ERROR(DeleteAll(client, page->hidden, range.call));
@@ -67,18 +71,26 @@ absl::Status DeleteHidden(Client& client, const ExportOptions& range,
               << std::endl;
     }
   }
-  return absl::OkStatus();
+  return unasked;
 }
 
 }  // namespace
 
-absl::Status ClearRange(Client& client, const ExportOptions& range,
+absl::Status ClearRange(Client& client, const ExportOptions& given,
                         std::ostream& notes, uint64_t& deleted) {
+  DOVETAIL_ASSIGN_OR_RETURN(const ClusterView view, client.Cluster());
+  ExportOptions range = given;
+  // A quorum can miss a write that fewer replicas have acknowledged.
+  if (range.call.read == Level{} &&
+      std::ranges::all_of(view.members, [](const net::ClusterMember& member) {
+        return member.reachable || !member.in_ring;
+      }))
+    range.call.read = Level::All();
   const net::NoteBulkChange change{net::NoteBulkChange::Kind::kClear,
                                    range.bucket, range.prefix};
   DOVETAIL_RETURN_IF_ERROR(AuditBegin(client, change, notes));
   DOVETAIL_RETURN_IF_ERROR(DeleteListed(client, range, notes, deleted));
-  DOVETAIL_RETURN_IF_ERROR(DeleteHidden(client, range, notes));
+  DOVETAIL_RETURN_IF_ERROR(DeleteHidden(client, view, range, notes));
   AuditEnd(client, change, deleted, notes);
   return absl::OkStatus();
 }

@@ -81,7 +81,7 @@ absl::StatusOr<Job> ExportJob(const ExportWords& words, const CallOptions& call,
     ExportOptions its = options;
     if (words.partial) its.omissions = &omissions;
     absl::Status status = Export(
-        caller, its, file == nullptr ? output.out : file->stream(), summary);
+        caller, its, file == nullptr ? output.out : file->lines(), summary);
     if (status.ok() && file != nullptr) status = file->Commit();
     if (!status.ok()) return Incomplete(status, summary, output);
     if (summary.objects == 0 && omissions.empty()) {

@@ -58,7 +58,8 @@ OutputFile::~OutputFile() {
 absl::Status OutputFile::Commit() {
   errno = 0;
   stream_.close();
-  if (stream_.fail()) return files::FailedTo("write", path_, errno);
+  if (stream_.fail() || lines_.fail())
+    return files::FailedTo("write", path_, errno);
   committed_ = true;
   if (aside_ == path_) return absl::OkStatus();
   committed_ = false;

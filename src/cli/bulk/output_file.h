@@ -10,6 +10,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "net/io/terminal_text.h"
 
 namespace dovetail::cli {
 
@@ -26,6 +27,8 @@ class OutputFile {
   OutputFile& operator=(const OutputFile&) = delete;
 
   std::ostream& stream() { return stream_; }
+  // For JSON that is framed by lines.
+  std::ostream& lines() { return lines_; }
   // Makes it durable, and gives it its name. Errors: those of files.h.
   absl::Status Commit();
 
@@ -35,6 +38,7 @@ class OutputFile {
   const std::string path_;
   const std::string aside_;  // the same as `path_`: written to directly
   std::ofstream stream_;
+  net::EscapingStream lines_{stream_};
   bool committed_ = false;
 };
 

@@ -155,15 +155,13 @@ absl::Status RecordUndelete(Client& client,
           : replica::OriginIds();
   if (has_origins && std::ranges::includes(view.origin->restored, marks))
     return absl::OkStatus();
-  // Refusing would rule out every undelete of a counter through a tunnel.
   if (is_own_history && missing.no_answer) {
-    notes << "dovetail: warning: cannot check whether the cluster has lost "
-             "writes of this backup ("
-          << *missing.no_answer
-          << "); if it has, do not restore the backup later, or the undeleted "
-             "increments will count twice"
-          << std::endl;
-    return absl::OkStatus();
+    return absl::UnavailableError(absl::StrCat(
+        "cannot check whether the cluster has lost writes of ", source.label,
+        ", which would let undeleted increments count twice: ",
+        *missing.no_answer,
+        ". Run the command where all members can be reached at their "
+        "advertised addresses"));
   }
   // No mark would keep that member from bringing the original increments back.
   if (is_own_history && !missing.down.empty()) {
@@ -176,11 +174,11 @@ absl::Status RecordUndelete(Client& client,
         "command again"));
   }
   if (!has_origins) {
-    notes << "dovetail: warning: the backup or the cluster has no origin, so "
-             "nothing will stop a later restore of this backup, or one of its "
-             "edges, from counting the undeleted increments twice"
-          << std::endl;
-    return absl::OkStatus();
+    return absl::FailedPreconditionError(absl::StrCat(
+        "the cluster has not seen all writes of ", source.label,
+        ", and one of the two has no origin, so nothing would keep undeleted "
+        "increments from counting twice later. Run `dovetail backup restore` "
+        "first"));
   }
   DOVETAIL_RETURN_IF_ERROR(StoreUndeleteMarks(client, marks));
   notes << "dovetail: note: this cluster has not seen all writes of "

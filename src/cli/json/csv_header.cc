@@ -78,7 +78,9 @@ class HeaderSearch {
     for (const char delimiter : delimiters_) {
       const CsvRow row = FirstRowOf(header.rest, delimiter);
       const auto has = [&row](const std::string& name) {
-        return std::ranges::count(row, name) > 0;
+        return std::ranges::any_of(row, [&name](const std::string& cell) {
+          return absl::EqualsIgnoreCase(cell, name);
+        });
       };
       if (row.size() <= best.size() || !std::ranges::all_of(options_.keys, has))
         continue;
@@ -156,15 +158,10 @@ class HeaderSearch {
   absl::Status MayBeData(const CsvHeader& header) const {
     const CsvHeader& first = lines_.front();
     const CsvRow columns = FirstRowOf(first.rest, header.delimiter);
-    const auto likely = std::ranges::find_if(columns, [this](const auto& name) {
-      return !options_.keys.empty() &&
-             absl::EqualsIgnoreCase(name, options_.keys.front());
-    });
     return absl::InvalidArgumentError(absl::StrCat(
         "line ", header.line, " has the column ", Quoted(options_.keys),
         ", but line ", first.line, " looks like the header; pass --key ",
-        crdt::Word(likely == columns.end() ? columns.front() : *likely),
-        ", or --header-line ", header.line));
+        crdt::Word(columns.front()), ", or --header-line ", header.line));
   }
 
   absl::Status NoHeader() const {

@@ -11,6 +11,20 @@
 #include "crdt/text.h"
 
 namespace dovetail::cli {
+namespace {
+
+// Spreadsheets have `ID` or `Id`. Null unless it is clear which one is meant.
+const crdt::JsonValue* MemberCalled(const crdt::JsonValue& record,
+                                    const std::string& name) {
+  if (const crdt::JsonValue* const exact = record.Find(name)) return exact;
+  const auto is_like = [&name](const crdt::JsonValue& member) {
+    return absl::EqualsIgnoreCase(member.name, name);
+  };
+  if (std::ranges::count_if(record.children, is_like) != 1) return nullptr;
+  return &*std::ranges::find_if(record.children, is_like);
+}
+
+}  // namespace
 
 absl::StatusOr<std::string> KeyOfRecord(crdt::JsonValue& record,
                                         const std::string& field) {
@@ -19,7 +33,7 @@ absl::StatusOr<std::string> KeyOfRecord(crdt::JsonValue& record,
   const crdt::JsonValue* const value =
       absl::StartsWith(field, "/")
           ? crdt::FindByPointer(record, field).value_or(nullptr)
-          : record.Find(field);
+          : MemberCalled(record, field);
   if (value == nullptr) {
     return absl::NotFoundError(
         absl::StrCat("the record has no field ", crdt::QuoteJson(field),

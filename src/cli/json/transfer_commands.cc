@@ -91,7 +91,7 @@ absl::StatusOr<Job> JsonExportJob(TransferWords words, const Streams& streams) {
     if (words.partial) options.omissions = &omissions;
     const absl::StatusOr<uint64_t> count = ExportRecords(
         caller, options, words.as_array,
-        file == nullptr ? output.out : file->stream(), output.error);
+        file == nullptr ? output.out : file->lines(), output.error);
     const absl::Status status =
         count.ok() && file != nullptr ? file->Commit() : count.status();
     if (!status.ok()) {

@@ -79,6 +79,10 @@ class Platform {
   // Errors: as of net::DialChannel.
   virtual void Dial(const net::Endpoint& node, absl::Duration timeout,
                     OnDialed done) = 0;
+  // What callers are told if their connection is lost, or none can be made.
+  virtual absl::Status Unreachable(absl::string_view why) {
+    return absl::UnavailableError(why);
+  }
 };
 
 }  // namespace dovetail::internal

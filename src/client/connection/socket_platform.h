@@ -27,7 +27,9 @@ struct Introduction {
 
 // In the error of a plaintext connection that was closed before any reply.
 inline constexpr char kMayRequireTls[] =
-    "the node probably requires TLS, and no identity was given";
+    "the node probably requires TLS, and no identity was given; or this "
+    "account is not in its `local_group`, which is `dovetail` in the Debian "
+    "package";
 
 std::unique_ptr<Connection> NewRpcConnection(net::EventLoop& loop,
                                              net::Channel channel);

@@ -42,18 +42,6 @@ absl::Duration TimeoutMax(absl::Duration deadline, absl::Duration now) {
   return std::max(deadline - now, absl::ZeroDuration()) + kAnswerGrace / 2;
 }
 
-template <class Request>
-std::vector<Request> TakeExpired(std::deque<Request>& waiting,
-                                 absl::Duration now) {
-  const auto in_time = [now](const Request& it) { return now <= it.deadline; };
-  if (std::ranges::all_of(waiting, in_time)) return {};
-  std::vector<Request> expired;
-  for (Request& it : std::exchange(waiting, {}))
-    in_time(it) ? waiting.push_back(std::move(it))
-                : expired.push_back(std::move(it));
-  return expired;
-}
-
 }  // namespace
 
 Lookup ViewLookup(
@@ -124,6 +112,7 @@ void Dispatcher::OnDialed(
 void Dispatcher::OnHello(absl::StatusOr<net::Hello> hello) {
   absl::Status status = hello.status();
   if (status.ok()) status = CheckVersions(*hello);
+  if (status.ok()) status = CheckOrigin(hello->origin);
   if (!status.ok()) return OnLost(*link_, std::move(status));
   greeted_ = true;
   failing_ = all_failed_ = false;
@@ -139,6 +128,20 @@ void Dispatcher::OnHello(absl::StatusOr<net::Hello> hello) {
   if (events_.connected) events_.connected(nodes_[node_]);
   if (events_.first) std::exchange(events_.first, nullptr)(absl::OkStatus());
   Pump();
+}
+
+// A node that was wiped may have founded a cluster of its own, in which every
+// key is absent. Only if all nodes say so has the cluster been replaced.
+absl::Status Dispatcher::CheckOrigin(const replica::OriginIds& origin) {
+  if (origin.empty()) return absl::OkStatus();
+  failures_[node_] = absl::UnavailableError(
+      "it belongs to another cluster than before; has it lost its disk?");
+  if (!writes_.origin.empty() && !replica::Overlap(writes_.origin, origin) &&
+      (events_.is_secondary ||
+       std::ranges::count(failures_, failures_[node_]) < std::ssize(failures_)))
+    return failures_[node_];
+  writes_.origin = origin;
+  return absl::OkStatus();
 }
 
 // Goes on to the next node, after a pause if none of them answered.
@@ -192,7 +195,7 @@ absl::Status Dispatcher::EveryNodeFailed() const {
     return absl::PermissionDeniedError(message);
   return std::ranges::any_of(failures_, absl::IsUnauthenticated)
              ? absl::UnauthenticatedError(message)
-             : absl::UnavailableError(message);
+             : platform_.Unreachable(message);
 }
 
 void Dispatcher::NextNode() {
@@ -272,9 +275,9 @@ void Dispatcher::OnLost(Link& link, absl::Status why) {
   // Last: they may submit more.
   for (Pending& pending : failed) {
     pending.done(IsMutation(pending.operation)
-                     ? net::MarkMaybe(absl::UnavailableError(absl::StrCat(
+                     ? net::MarkMaybe(platform_.Unreachable(absl::StrCat(
                            what, "; the operation may have taken effect")))
-                     : absl::UnavailableError(what));
+                     : platform_.Unreachable(what));
   }
 }
 

@@ -104,6 +104,9 @@ struct ConnectionEvents {
   // Take over what failed at that node as Unavailable, without effect.
   std::function<void(Pending, replica::NodeId, const absl::Status&)>
       unavailable;
+  // It is beside the client's main connection, which alone may follow a cluster
+  // that has been replaced.
+  bool is_secondary = false;
   std::function<void(Lookup, replica::NodeId, const absl::Status&)>
       lookup_unavailable;
 };
@@ -126,6 +129,7 @@ struct ClientWrites {
 
   WriteOrder order;
   OwnWrites own;
+  replica::OriginIds origin;  // of the cluster that has them; empty: unknown
 };
 
 class Dispatcher {
@@ -202,6 +206,7 @@ class Dispatcher {
   void Dial();
   void OnDialed(absl::StatusOr<std::unique_ptr<Connection>> connection);
   void OnHello(absl::StatusOr<net::Hello> hello);
+  absl::Status CheckOrigin(const replica::OriginIds& origin);
   void OnNodeFailed(absl::Status why);
   absl::Status EveryNodeFailed() const;
 

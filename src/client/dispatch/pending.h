@@ -2,8 +2,12 @@
 #ifndef DOVETAIL_SRC_CLIENT_DISPATCH_PENDING_H_
 #define DOVETAIL_SRC_CLIENT_DISPATCH_PENDING_H_
 
+#include <algorithm>
 #include <cstdint>
+#include <deque>
 #include <optional>
+#include <utility>
+#include <vector>
 
 #include "absl/functional/any_invocable.h"
 #include "absl/time/time.h"
@@ -37,6 +41,19 @@ struct Pending {
   // The order in which its dispatcher received it.
   uint64_t sequence = 0;
 };
+
+// Takes out those whose deadline has passed.
+template <class Request>
+std::vector<Request> TakeExpired(std::deque<Request>& waiting,
+                                 absl::Duration now) {
+  const auto in_time = [now](const Request& it) { return now <= it.deadline; };
+  if (std::ranges::all_of(waiting, in_time)) return {};
+  std::vector<Request> expired;
+  for (Request& it : std::exchange(waiting, {}))
+    in_time(it) ? waiting.push_back(std::move(it))
+                : expired.push_back(std::move(it));
+  return expired;
+}
 
 }  // namespace dovetail::internal
 

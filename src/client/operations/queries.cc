@@ -103,6 +103,15 @@ class ValueListing {
 struct BoundedRun : replica::QueryRun {
   absl::Duration deadline;  // a steady time
   std::function<bool()> is_cancelled;
+  std::function<absl::Status(size_t)> hold;
+  absl::Status room = {};
+
+  void OnRead(const ObjectId& object, absl::StatusOr<replica::ReadReply> read) {
+    if (!room.ok()) return;
+    QueryRun::OnRead(object, std::move(read));
+    if (hold) room = hold(matches().bytes());
+    if (!room.ok()) Abort(room);
+  }
 
   QueryStep Next() {
     if (SteadyNow() >= deadline) {
@@ -187,7 +196,7 @@ absl::StatusOr<Listing> ListNow(Lister& lister, replica::ListRequest request,
 
 void StartQuery(Submitter& submitter, const std::string& bucket,
                 const DocumentQuery& query, const CallOptions& options,
-                OnAnswer<FoundDocuments> done) {
+                OnAnswer<FoundDocuments> done, QueryMemory memory) {
   auto matcher = replica::Matcher::Compile(bucket, query);
   if (!matcher.ok()) return done(matcher.status());
   const absl::Duration deadline = query.deadline == absl::ZeroDuration()
@@ -195,7 +204,9 @@ void StartQuery(Submitter& submitter, const std::string& bucket,
                                       : SteadyNow() + query.deadline;
   StepDriver<BoundedRun>::Start(
       submitter,
-      {replica::QueryRun(*std::move(matcher)), deadline, query.is_cancelled},
+      {replica::QueryRun(*std::move(matcher), replica::QueryRun::Use::kOnce,
+                         memory.page_bytes_max),
+       deadline, query.is_cancelled, std::move(memory.hold)},
       options,
       [done = std::move(done)](const BoundedRun& run) mutable {
         done(run.Result());

@@ -4,6 +4,7 @@
 #ifndef DOVETAIL_SRC_CLIENT_OPERATIONS_QUERIES_H_
 #define DOVETAIL_SRC_CLIENT_OPERATIONS_QUERIES_H_
 
+#include <functional>
 #include <string>
 #include <vector>
 
@@ -26,9 +27,16 @@ void StartListing(Submitter& submitter, const std::string& bucket,
 absl::StatusOr<Listing> ListNow(Lister& lister, replica::ListRequest request,
                                 const CallOptions& options);
 
+// For a query that runs inside a node.
+struct QueryMemory {
+  size_t page_bytes_max = replica::kFoundBytesMax;
+  // Is told the size of the matches whenever it changes. An error ends the run.
+  std::function<absl::Status(size_t)> hold = nullptr;
+};
+
 void StartQuery(Submitter& submitter, const std::string& bucket,
                 const DocumentQuery& query, const CallOptions& options,
-                OnAnswer<FoundDocuments> done);
+                OnAnswer<FoundDocuments> done, QueryMemory memory = {});
 
 replica::IndexDefinition IndexOf(const Place& bucket, absl::string_view field,
                                  const IndexOptions& options);

@@ -97,6 +97,7 @@ void Failover::Ask(const net::Endpoint& address) {
     });
   };
   ConnectionEvents events;
+  events.is_secondary = true;
   events.first = [report](const absl::Status& status) {
     if (!status.ok()) report(status);
   };

@@ -273,6 +273,7 @@ Dispatcher* Router::Ready(NodeId id, const Node& node) {
 std::unique_ptr<Dispatcher> Router::Open(NodeId id,
                                          const net::Endpoint& address) {
   ConnectionEvents events;
+  events.is_secondary = true;
   events.connected = [this, id](const net::Endpoint&) {
     slow_.Forget(id);
     OnOwnerHello(id);

@@ -28,17 +28,6 @@ std::string PinnedPortText(const net::Endpoint& listen,
   return bound == told ? bound : absl::StrCat(bound, " as ", told);
 }
 
-// A stored format: pins are compared as text. The host name tells apart two
-// machines that listen on a wildcard address with the same settings.
-std::string AddressToPin(const Config& config, const ClusterState& state) {
-  const Advertised told =
-      ChooseAdvertised(config, state.self, AddressesOfMachine());
-  return absl::StrCat("host ", HostName(), ", clients ",
-                      PinnedPortText(config.client_endpoint, told.client),
-                      ", peers ",
-                      PinnedPortText(config.peer_endpoint, told.peer));
-}
-
 absl::Status RefuseOtherAddress(const Config& config, absl::string_view before,
                                 absl::string_view now) {
   return absl::FailedPreconditionError(absl::StrCat(
@@ -52,6 +41,15 @@ absl::Status RefuseOtherAddress(const Config& config, absl::string_view before,
 }
 
 }  // namespace
+
+std::string AddressToPin(const Config& config, const ClusterState& state) {
+  const Advertised told =
+      ChooseAdvertised(config, state.self, AddressesOfMachine());
+  return absl::StrCat("host ", HostName(), ", clients ",
+                      PinnedPortText(config.client_endpoint, told.client),
+                      ", peers ",
+                      PinnedPortText(config.peer_endpoint, told.peer));
+}
 
 absl::Status CheckAddressPin(const Config& config, const Known& known,
                              const ClusterState& state) {

@@ -22,6 +22,7 @@
 #include "src/files/files.h"
 #include "src/server/data/address_pin.h"
 #include "src/server/data/database_origin.h"
+#include "src/server/data/volume_record.h"
 #include "src/server/joining/start.h"
 
 namespace dovetail::server {
@@ -138,7 +139,7 @@ absl::Status ConvertToNewCluster(const Config& config, const Known& known) {
   DOVETAIL_RETURN_IF_ERROR(
       storage->Commit(batch, replica::CommitMode::kSynced));
   for (const char* file :
-       {kFeaturesFile, kVotesFile, kDuplicateFile, kAddressFile})
+       {kFeaturesFile, kVotesFile, kDuplicateFile, kAddressFile, kVolumeFile})
     DOVETAIL_RETURN_IF_ERROR(
         files::RemoveAll(absl::StrCat(directory, "/", file)));
   DOVETAIL_RETURN_IF_ERROR(SaveClusterState(directory, state));
@@ -206,7 +207,8 @@ absl::Status PrepareCopiedVolume(Config& config) {
     // They described data that has been wiped since.
     for (const std::string& path :
          {config.data_dir + kDuplicateFile, config.data_dir + kNewClusterFile,
-          absl::StrCat(config.data_dir, "/", kAddressFile)}) {
+          absl::StrCat(config.data_dir, "/", kAddressFile),
+          absl::StrCat(config.data_dir, "/", kVolumeFile)}) {
       std::error_code absent;
       if (std::filesystem::exists(path, absent))
         DOVETAIL_RETURN_IF_ERROR(files::RemoveAll(path));

@@ -1,8 +1,6 @@
 #include "src/server/data/stop_marker.h"
 
-#include <fcntl.h>
 #include <spdlog/spdlog.h>
-#include <sys/stat.h>
 
 #include <cerrno>
 #include <cstdint>
@@ -10,27 +8,16 @@
 #include <string>
 
 #include "absl/status/statusor.h"
-#include "absl/strings/str_cat.h"
 #include "crdt/check.h"
 #include "replica/store/keys.h"
 #include "src/files/files.h"
+#include "src/server/data/file_identity.h"
 
 namespace dovetail::server {
 namespace {
 
 std::string PathOfMarker(const Config& config) {
   return config.data_dir + "/STOPPED";
-}
-
-// The change time would not do: Kubernetes changes the owner at every mount.
-absl::StatusOr<std::string> IdentityOf(const std::string& path) {
-  struct statx file{};
-  if (::statx(AT_FDCWD, path.c_str(), 0, STATX_INO | STATX_BTIME, &file) != 0)
-    return files::FailedTo("examine", path, errno);
-  if ((file.stx_mask & STATX_BTIME) == 0) file.stx_btime = {};
-  return absl::StrCat("inode ", file.stx_ino, ", created ",
-                      file.stx_btime.tv_sec, " s ", file.stx_btime.tv_nsec,
-                      " ns\n");
 }
 
 absl::Status DeleteCleanStops(replica::Storage& storage, uint32_t partitions) {
@@ -52,7 +39,7 @@ absl::Status DeleteCleanStops(replica::Storage& storage, uint32_t partitions) {
 absl::Status WriteStopMarker(const Config& config) {
   const std::string path = PathOfMarker(config);
   DOVETAIL_RETURN_IF_ERROR(files::WriteFile(path, ""));
-  DOVETAIL_ASSIGN_OR_RETURN(const std::string identity, IdentityOf(path));
+  DOVETAIL_ASSIGN_OR_RETURN(const std::string identity, IdentityOfFile(path));
   if (!(std::ofstream(path) << identity << std::flush))
     return files::FailedTo("write", path, errno);
   return files::SyncFile(path);
@@ -63,7 +50,7 @@ absl::Status ConsumeStopMarker(const Config& config,
   const std::string path = PathOfMarker(config);
   DOVETAIL_ASSIGN_OR_RETURN(const auto marker, files::ReadFileIfAny(path));
   if (!marker) return DeleteCleanStops(storage, config.partitions);
-  DOVETAIL_ASSIGN_OR_RETURN(const std::string identity, IdentityOf(path));
+  DOVETAIL_ASSIGN_OR_RETURN(const std::string identity, IdentityOfFile(path));
   if (*marker != identity) {
     spdlog::info(
         "{} may have been copied since the node stopped, so the node starts as "

@@ -31,10 +31,13 @@ absl::StatusOr<std::optional<Adoption>> CheckJoinSetting(
     }
   }
   if (!view.ok() && state.peers.empty()) {
-    spdlog::warn(
-        "join: {}; this node stays a cluster of its own. To join, restart it "
-        "before it gets any data",
-        std::string(view.status().message()));
+    // With its first write, it could never join.
+    if (!has_data && IsUnconfigured(self))
+      return absl::UnavailableError(
+          absl::StrCat("join: ", view.status().message(),
+                       "; start this node again when one of them is up"));
+    spdlog::warn("join: {}; this node stays a cluster of its own",
+                 std::string(view.status().message()));
     return std::nullopt;
   }
   if (same.ok()) {
@@ -49,6 +52,19 @@ absl::StatusOr<std::optional<Adoption>> CheckJoinSetting(
     return absl::FailedPreconditionError(why);
   spdlog::error("{}. This node stays in its own cluster", why);
   return std::nullopt;
+}
+
+bool MayHaveFormerPeers(const Config& config, const ClusterState& state) {
+  return config.join.empty() && config.bootstrap_expect == 0 &&
+         config.new_cluster.empty() && state.peers.empty() &&
+         !net::IsLoopback(config.peer_endpoint);
+}
+
+Config WithoutClientPorts(Config config) {
+  config.client_endpoint = {"127.0.0.1", 0};
+  config.metrics_endpoint = config.http_endpoint = config.web_endpoint =
+      config.redis_endpoint = config.redis_cluster_endpoint = std::nullopt;
+  return config;
 }
 
 absl::Status Adopt(const Config& config, Adoption adoption, ClusterState& state,

@@ -8,6 +8,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "absl/time/time.h"
 #include "replica/cluster/announcements.h"
 #include "src/server/data/cluster_file.h"
 #include "src/server/settings/config.h"
@@ -22,10 +23,19 @@ struct Adoption {
 
 // For a node that has a cluster and also a `join` setting. Returns the cluster
 // of those nodes if this one should move there. A node with other members stays
-// with them, and so does any if `join` does not answer.
-// Errors: FailedPrecondition if it is alone, and cannot move.
+// with them. Errors: FailedPrecondition if it is alone, and cannot move;
+// Unavailable if it is alone and empty, and `join` does not answer.
 absl::StatusOr<std::optional<Adoption>> CheckJoinSetting(
     Config config, const ClusterState& state, bool founder, bool has_data);
+
+// Longer than peers pause between two dials (PeerLinkOptions::backoff_max).
+inline constexpr absl::Duration kFormerPeersWait = absl::Seconds(10);
+
+// Whether a node without data may be the first node of a cluster that others
+// have joined. They dial it, so it listens for them before it serves clients.
+bool MayHaveFormerPeers(const Config& config, const ClusterState& state);
+// The settings for that wait, with only the peer port at its address.
+Config WithoutClientPorts(Config config);
 
 // Removes the database, which must be closed and hold nothing: it has recorded
 // its partitions as complete. Then replaces `state` and `announced`.

@@ -47,6 +47,8 @@ absl::StatusOr<RedisService> OpenRedisService(net::EventLoop& loop,
   options.listen = *config.redis_endpoint;
   options.cluster_listen = config.redis_cluster_endpoint;
   options.password_file = config.redis_password_file;
+  if (config.redis_password_file.empty())
+    options.local_group = config.local_group;
   options.cluster = config.cluster;
   options.node = replica::NodeIdOf(config.cluster, config.node);
   options.warn = [](absl::string_view line) {

@@ -60,9 +60,10 @@ absl::StatusOr<HttpPorts> OpenHttpPorts(net::EventLoop& loop, net::Node& node,
   if (config.http_endpoint) {
     DOVETAIL_ASSIGN_OR_RETURN(
         ports.http,
-        http::HttpPort::Open(loop, node.clients(),
-                             {*config.http_endpoint, config.http_hosts,
-                              shares.client_connections, std::move(trust)}));
+        http::HttpPort::Open(
+            loop, node.clients(),
+            {*config.http_endpoint, config.http_hosts,
+             shares.client_connections, std::move(trust), config.local_group}));
     spdlog::info("listening for HTTP clients on {}",
                  ToString(ports.http->server().endpoint()));
   }

@@ -129,6 +129,7 @@ struct Config {
   std::string identity;  // a file; empty: connections are plain
   // With an identity: from where plain connections are taken all the same.
   net::PlainFrom plain = net::PlainFrom::kNowhere;
+  std::string local_group;  // empty: plaintext is for every local account
   bool accept_loss = false;
   uint32_t identity_operations_per_second = 0;  // 0: no limit
   uint32_t identity_mb_per_second = 0;

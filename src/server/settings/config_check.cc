@@ -7,6 +7,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "crdt/check.h"
+#include "net/io/local_accounts.h"
 #include "src/server/settings/config.h"
 #include "src/server/system/memory.h"
 
@@ -204,6 +205,8 @@ absl::Status Check(Config& config) {
                  "requires an identity file: without one, all connections are "
                  "plaintext");
   }
+  if (!config.local_group.empty())
+    DOVETAIL_RETURN_IF_ERROR(net::CheckLocalGroup(config.local_group));
   const bool joins = !config.join.empty();
   if (!joins || !config.cluster.empty()) {
     DOVETAIL_RETURN_IF_ERROR(CheckName("cluster", config.cluster));

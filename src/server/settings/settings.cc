@@ -287,9 +287,9 @@ std::vector<Setting> ClusterRows() {
       Parsed("data_dir", &Config::data_dir, SetText, "",
              "directory for this node's data; created if missing"),
       Parsed("pin_address", &Config::pin_address, SetOptionalFlag, "",
-             "true: data_dir and its copies start on another host or address\n"
-             "only with --take-over or --new-cluster; recommended for\n"
-             "fixed machines. false removes the pin"),
+             "by default, a copied or moved data_dir needs --take-over or\n"
+             "--new-cluster. true: so does any change of an address;\n"
+             "false: no check, once the node has started with it"),
       Number("partitions", &Config::partitions, "", {1, kPartitionsMax},
              "number of partitions of a new cluster: a power of two, the\n"
              "same on all members; cannot be changed later (default: 256)"),
@@ -397,6 +397,9 @@ std::vector<Setting> SecurityRows() {
       Parsed("plain", &Config::plain, SetPlain, "no",
              "with an identity, also accept plaintext connections from:\n"
              "no, loopback or anywhere"),
+      Parsed("local_group", &Config::local_group, SetText, "",
+             "accept plaintext connections from this machine only from root,\n"
+             "the node's own account and the members of this group"),
       Parsed("insecure", &Config::insecure, SetFlag, "false",
              "allow non-loopback addresses without encryption or\n"
              "authentication"),

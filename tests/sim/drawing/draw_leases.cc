@@ -186,6 +186,8 @@ void DrawConditions(Plan& plan) {
   DrawLeaseOptions(plan);
   PlanOptions& options = plan.options;
   options.conditions = 1;
+  if (Stream(plan.seed, "members").Half())
+    options.members = options.protocol5 = 1;
   options.single_faults = 0;
   // Otherwise Redis commands share the leases, and their checks need clocks.
   const bool alone = !chance.OneIn(4);

@@ -205,6 +205,7 @@ constexpr OptionField kOptionFields[] = {
     {"protocol5", &O::protocol5},
     {"fsync_default", &O::fsync_default},
     {"conditions", &O::conditions},
+    {"members", &O::members},
     {"damaged_reads", &O::damaged_reads},
     {"ttls", &O::ttls},
     {"ttl_overwrites", &O::ttl_overwrites},

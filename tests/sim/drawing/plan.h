@@ -166,6 +166,7 @@ struct PlanOptions {
   int64_t queries = 0;    // likewise; needs `votes`
   int64_t schemas = 0;
   int64_t conditions = 0;
+  int64_t members = 0;  // needs `conditions` and `protocol5`
   int64_t promises = 0;
   int64_t damaged_reads = 0;   // needs a fault of the kind `damage`
   int64_t ttls = 0;            // 1, or kTtlsWithoutFaults

@@ -55,7 +55,9 @@ class ConditionWorkload final : public Workload {
     for (Item* item : current_) CheckServed(*item);
     world_.RunFor(absl::Seconds(10));
     for (const Item& item : items_) {
-      if (const Excuse excuse = ExcuseFor(item); !excuse.empty()) {
+      if (const Excuse excuse =
+              ExcuseForConditions(world_, kConditionsBucket, item.tag);
+          !excuse.empty()) {
         world_.Requires(Guarantee::kConditions, excuse);
       } else {
         Check(item);
@@ -185,24 +187,13 @@ class ConditionWorkload final : public Workload {
         });
   }
 
-  // Without votes, a plain write then needs no majority of the old owners.
-  bool IsUnvotedRingSpreading() const {
-    if (world_.sim().options().ring == 0) return false;
-    for (size_t node = 0; node < world_.size(); ++node) {
-      if (world_.runs(node) &&
-          world_.cluster(node).ring_stamp() != world_.sim().newest_ring())
-        return !world_.ring().voted();
-    }
-    return false;
-  }
-
   void OnReply(Item& item, Sale& sale, absl::Duration began,
                const absl::Status& status) {
     --sale.attempts_open;
     if (status.ok())
       sale.acknowledged = std::min(sale.acknowledged, world_.now());
     sale.may_be_missed = !crdt::HasConditions(sale.request.operations) &&
-                         IsUnvotedRingSpreading();
+                         IsUnvotedRingSpreading(world_);
     if (replica::MayHaveTakenEffect(status)) {
       sale.in_doubt = true;
       ++item.unknown;
@@ -228,20 +219,6 @@ class ConditionWorkload final : public Workload {
     if (reply.ok()) return std::get<replica::ReadReply>(*reply).result.view;
     world_.Violate("the last read fails: " + reply.status().ToString());
     return {};
-  }
-
-  // The exceptions of docs/conditions.md.
-  Excuse ExcuseFor(const Item& item) const {
-    SimCluster& sim = world_.sim();
-    const History& history = sim.history();
-    if (history.unsafe_rings() > 0) return "a ring was forced";
-    if (ExcuseForLoss(world_).empty()) return {};
-    if (history.undetected_loss()) return "a disk lost data undetected";
-    const replica::PartitionId partition =
-        replica::PartitionOf(kConditionsBucket, item.tag, world_.partitions());
-    return history.HasLostMajority(partition, sim.placement().Owners(partition))
-               ? "most owners lost power or their disks"
-               : "";
   }
 
   void Check(const Item& item) {

@@ -3,12 +3,14 @@
 #include <algorithm>
 #include <utility>
 
+#include "replica/hash.h"
 #include "tests/sim/workloads/commands.h"
 #include "tests/sim/workloads/conditions.h"
 #include "tests/sim/workloads/connections.h"
 #include "tests/sim/workloads/damaged_reads.h"
 #include "tests/sim/workloads/devices.h"
 #include "tests/sim/workloads/documents.h"
+#include "tests/sim/workloads/members.h"
 #include "tests/sim/workloads/offline_writes.h"
 #include "tests/sim/workloads/promises.h"
 #include "tests/sim/workloads/queries.h"
@@ -46,6 +48,30 @@ Excuse ExcuseForDisorder(const Driver& world) {
   return ExcuseForLoss(world);
 }
 
+Excuse ExcuseForConditions(const Driver& world, const std::string& bucket,
+                           const std::string& key) {
+  SimCluster& sim = world.sim();
+  const History& history = sim.history();
+  if (history.unsafe_rings() > 0) return "a ring was forced";
+  if (ExcuseForLoss(world).empty()) return {};
+  if (history.undetected_loss()) return "a disk lost data undetected";
+  const replica::PartitionId partition =
+      replica::PartitionOf(bucket, key, world.partitions());
+  return history.HasLostMajority(partition, sim.placement().Owners(partition))
+             ? "most owners lost power or their disks"
+             : "";
+}
+
+bool IsUnvotedRingSpreading(const Driver& world) {
+  if (world.sim().options().ring == 0) return false;
+  for (size_t node = 0; node < world.size(); ++node) {
+    if (world.runs(node) &&
+        world.cluster(node).ring_stamp() != world.sim().newest_ring())
+      return !world.ring().voted();
+  }
+  return false;
+}
+
 Workloads::Workloads(Driver& world) : world_(world) {
   using enum Guarantee;
   const PlanOptions& options = world.sim().options();
@@ -62,6 +88,7 @@ Workloads::Workloads(Driver& world) : world_(world) {
   if (options.schemas != 0) Add(NewSchemaWorkload(world), kSchemas);
   if (options.queries != 0) Add(NewQueryWorkload(world), kQueries);
   if (options.conditions != 0) Add(NewConditionWorkload(world), kConditions);
+  if (options.members != 0) Add(NewMemberWorkload(world), kRemovedMembers);
   if (options.promises != 0) Add(NewPromiseWorkload(world), kPromises);
   if (options.ttls != 0) Add(NewTtlWorkload(world), kTtls);
   if (options.short_writers != 0)

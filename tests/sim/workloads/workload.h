@@ -6,6 +6,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <string>
 #include <vector>
 
 #include "absl/time/time.h"
@@ -30,6 +31,11 @@ Excuse ExcuseForLoss(const Driver& world);
 Excuse ExcuseForLossWithEdges(const Driver& world);
 // Why Redis commands need not behave as on one server (docs/redis.md).
 Excuse ExcuseForDisorder(const Driver& world);
+// The exceptions of docs/conditions.md, for the partition of that key.
+Excuse ExcuseForConditions(const Driver& world, const std::string& bucket,
+                           const std::string& key);
+// Without votes, a plain write then needs no majority of the old owners.
+bool IsUnvotedRingSpreading(const Driver& world);
 
 // Those that the plan's options name.
 class Workloads {
