@@ -33,7 +33,7 @@ absl::string_view WhyNotSupported(absl::string_view keyword) {
   // `schema set` rewrites these where it can (src/cli/json/schema_rewrite.h).
   if (IsOneOf(keyword, {"anyOf", "oneOf"}))
     return "is supported only for literals, and for alternatives that each "
-           "have another type";
+           "have another type and only the keywords of that type";
   if (IsOneOf(keyword, {"$ref", "allOf"}))
     return "is supported only within this file, without recursion, and if the "
            "schemas that it combines have different keywords";

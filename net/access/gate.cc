@@ -313,15 +313,23 @@ absl::Status Gate::CheckAdmin(absl::string_view act) {
 absl::Status Gate::Pass(size_t index, ExecuteCall& call,
                         const Memberships& known) {
   ClientOperation& operation = *call.operations[index];
-  DOVETAIL_RETURN_IF_ERROR(Check(operation, known));
+  const absl::Status allowed = Check(operation, known);
   auto* const write = std::get_if<replica::WriteRequest>(&operation);
-  if (write == nullptr) return absl::OkStatus();
+  if (write == nullptr) return allowed;
   write->author = author_;
   if (user_) write->subject = user_->name.name;
   for (const SetChoice& choice : GuardsOf(*write)) {
     replica::MemberGuard& guard = write->guards.emplace_back();
     for (const MemberSet& set : choice)
       guard.push_back({set.bucket, set.key, crdt::Type::kRemoveSet});
+  }
+  if (absl::IsPermissionDenied(allowed) && !write->guards.empty() &&
+      write->id && write->id->first.actor == session_) {
+    // It may repeat the write by which its author has left. A guard without
+    // sets admits nobody, so the leaseholder only confirms what it has.
+    write->guards = {replica::MemberGuard()};
+  } else {
+    DOVETAIL_RETURN_IF_ERROR(allowed);
   }
   DOVETAIL_RETURN_IF_ERROR(LimitLifetimes(*write, known));
   DOVETAIL_ASSIGN_OR_RETURN(const bool may_read, MayRead(*write, known));

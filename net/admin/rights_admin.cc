@@ -46,6 +46,11 @@ absl::StatusOr<RightsRules> RightsAdmin::Run(const RightsRequest& request,
       return absl::InvalidArgumentError(absl::StrCat(
           who, " cannot be denied: nobody would be able to undo it"));
     }
+    if (!change->give && change->place.bucket.empty() && trust_ != nullptr &&
+        who == ToString(trust_->context()->name())) {
+      return absl::InvalidArgumentError(absl::StrCat(
+          who, " would cut itself off; send this to another node"));
+    }
     DOVETAIL_RETURN_IF_ERROR(
         cluster.cluster().CheckSupported({replica::Feature::kPermissions}));
     DOVETAIL_RETURN_IF_ERROR(

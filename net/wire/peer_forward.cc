@@ -39,7 +39,6 @@ absl::StatusOr<replica::Forward> DecodeForward(
         write->subject,
         DecodeBytes(in.getSubject(), "a subject", crdt::kKeyBytesMax));
     for (const auto sets : in.getGuards()) {
-      if (sets.size() == 0) return Malformed("a guard must name a set");
       replica::MemberGuard& guard = write->guards.emplace_back();
       for (const auto set : sets) {
         DOVETAIL_ASSIGN_OR_RETURN(crdt::ObjectId object,

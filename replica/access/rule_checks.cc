@@ -72,11 +72,6 @@ bool Overlaps(const RightsPlace& rule, const RightsPlace& revoked) {
          (IsFixed(granted) && MayShareKeys(taken, granted));
 }
 
-bool DiffersOnlyInCondition(const RightsPlace& a, const RightsPlace& b) {
-  return a.who == b.who && a.bucket == b.bucket &&
-         PartsOf(a).keys == PartsOf(b).keys;
-}
-
 RightsMask RightsTakenBy(const RightsChange& revocation) {
   // Who revokes `all` means to leave no way to the data.
   const bool is_all = (revocation.rights & kAllRights) == kAllRights;
@@ -205,9 +200,14 @@ absl::StatusOr<std::vector<RightsRule>> PlanRevocation(
       continue;
     } else if (Includes(place, rule.place)) {
       changed.push_back({rule.place, left});
-    } else if (((rule.rights & of_place) != 0 && Overlaps(rule.place, place)) ||
-               // Most likely the condition was mistyped.
-               (!names_rule && DiffersOnlyInCondition(rule.place, place))) {
+    } else if (!names_rule && !Overlaps(rule.place, place) &&
+               rule.place.who == place.who &&
+               rule.place.bucket == place.bucket) {
+      return absl::FailedPreconditionError(absl::StrCat(
+          "no rule has that prefix and condition, so nothing was changed; did "
+          "you mean `",
+          ToString(rule), "`? If not, give --exact"));
+    } else if ((rule.rights & of_place) != 0 && Overlaps(rule.place, place)) {
       return absl::FailedPreconditionError(absl::StrCat(
           "the rule `", ToString(rule),
           "` would still allow it, so nothing was changed; revoke that rule "

@@ -68,6 +68,9 @@ bool ShouldAdopt(const Applicant& node, const Applicant& other) {
   if (!IsUnconfigured(node) || IsAlone(other)) return false;
   if (IsUnconfigured(other))
     return IsAlone(node) && Lists(other, node) && Lists(other, other);
+  // A lone node dials nobody, so `other` knows it by name. The autopilot may
+  // have taken it out of the ring while it was down.
+  if (IsAlone(node) && other.config.autopilot.settings().on) return true;
   return Lists(other, node) || Lists(node, other);
 }
 

@@ -145,8 +145,19 @@ absl::StatusOr<std::optional<MutateOutcome>> BatchPlanner::TryPlan(
     if (events_.IntersectsRun(events)) return std::nullopt;
     DOVETAIL_ASSIGN_OR_RETURN(const bool is_retry,
                               partition_.applied().Intersects(events));
-    if (is_retry && !DOVETAIL_MUTANT("conditions: a retry is checked again"))
-      return write.offline ? PlanUpload(write, built) : Repeat(built);
+    if (is_retry && !DOVETAIL_MUTANT("conditions: a retry is checked again")) {
+      const absl::Status guarded =
+          CheckGuards(partition_.rows().objects(), write, clock_.now_ms);
+      if (guarded.ok())
+        return write.offline ? PlanUpload(write, built) : Repeat(built);
+      if (!absl::IsPermissionDenied(guarded) ||
+          !partition_.applied().Covers(events))
+        return guarded;
+      // Its author has left since, and may have changed its content. So it is
+      // confirmed, but not sent to the other replicas again.
+      built.delta.reset();
+      return OutcomeOf(built);
+    }
   }
   DOVETAIL_ASSIGN_OR_RETURN(const bool removed,
                             RemoveExpired(write.operations));

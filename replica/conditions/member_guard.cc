@@ -29,6 +29,13 @@ absl::StatusOr<bool> IsInAnySet(crdt::StateView& state,
 
 }  // namespace
 
+absl::Status NoMemberError(const WriteRequest& write) {
+  return absl::PermissionDeniedError(
+      absl::StrCat(kUserPrefix, write.subject,
+                   " may not write here without being a member; nothing was "
+                   "written"));
+}
+
 absl::Status CheckGuards(crdt::StateView& state, const WriteRequest& write,
                          uint64_t now_ms) {
   for (const MemberGuard& guard : write.guards) {
@@ -36,9 +43,7 @@ absl::Status CheckGuards(crdt::StateView& state, const WriteRequest& write,
                               IsInAnySet(state, guard, write.subject, now_ms));
     if (is_member || DOVETAIL_MUTANT("conditions: a guard admits everybody"))
       continue;
-    return absl::PermissionDeniedError(
-        absl::StrCat(kUserPrefix, write.subject,
-                     " is no longer a member here; nothing was written"));
+    return NoMemberError(write);
   }
   return absl::OkStatus();
 }

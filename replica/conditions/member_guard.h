@@ -16,7 +16,9 @@
 
 namespace dovetail::replica {
 
-// Errors: PermissionDenied; those of `state`.
+absl::Status NoMemberError(const WriteRequest& write);
+
+// Errors: that one, which is PermissionDenied; those of `state`.
 absl::Status CheckGuards(crdt::StateView& state, const WriteRequest& write,
                          uint64_t now_ms);
 

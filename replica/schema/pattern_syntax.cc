@@ -82,8 +82,8 @@ class Translator {
     while (!rest_.empty()) {
       const absl::string_view from = rest_;
       DOVETAIL_ASSIGN_OR_RETURN(const std::string token, Token());
-      const bool is_atom = !absl::StrContains("^$()|*+?{}", from.front()) &&
-                           token != "\\b" && token != "\\B";
+      const bool is_atom =
+          !absl::StrContains("^$()|*+?{}", from.front()) && token != "\\b";
       const bool is_counted = is_atom && result_.re2 == "^" && TakeCount();
       absl::StrAppend(&result_.re2, token, is_counted ? "*" : "");
     }
@@ -124,7 +124,8 @@ class Translator {
     if (Take("[")) return Class();
     if (Take("(?")) return Group();
     if (Take("\\b")) return "\\b";
-    if (Take("\\B")) return "\\B";
+    // RE2 would also find it between the bytes of one character.
+    if (Take("\\B")) return Unsupported("\\B");
     if (!Take("\\")) return Character();
     DOVETAIL_ASSIGN_OR_RETURN(const std::string ranges, Escape());
     return absl::StrCat("[", ranges, "]");
@@ -232,8 +233,13 @@ class Translator {
     absl::string_view name = rest_.substr(1, end - 1);
     rest_.remove_prefix(end + 1);
     if (absl::ConsumePrefix(&name, "Script=") ||
-        absl::ConsumePrefix(&name, "sc="))
-      return absl::StrCat("\\", letter, "{", name, "}");
+        absl::ConsumePrefix(&name, "sc=")) {
+      const std::string script = absl::StrCat("\\", letter, "{", name, "}");
+      // With a count of 0, it is only parsed.
+      if (RE2(script + "{0}", RE2::Quiet).ok()) return script;
+      return Unsupported(absl::StrCat("the script ", name),
+                         "use its full name, such as Greek");
+    }
     name =
         absl::StripPrefix(absl::StripPrefix(name, "General_Category="), "gc=");
     for (const auto& [brief, full] : kCategories) {
@@ -241,7 +247,7 @@ class Translator {
         return absl::StrCat("\\", letter, "{", brief, "}");
     }
     return Unsupported(absl::StrCat("the property ", name),
-                       "use a general category, or \\p{Script=Greek}");
+                       "use another, such as \\p{L} or \\p{Script=Greek}");
   }
 
   absl::string_view rest_;

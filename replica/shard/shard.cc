@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "crdt/check.h"
 #include "crdt/hooks.h"
+#include "replica/conditions/member_guard.h"
 #include "replica/dispatch.h"
 #include "replica/hash.h"
 #include "replica/repair/misplaced.h"
@@ -123,8 +124,12 @@ void Shard::HandleRequest(ClientRequest request, Now now,
   if (auto* write = std::get_if<WriteRequest>(&request.body)) {
     absl::StatusOr<PartitionId> partition = PartitionOfWrite(s.core, *write);
     if (!partition.ok()) return s.core.Reply(request.id, partition.status());
-    // During a rolling upgrade, only the gate's own lookup guards it.
-    if (!s.core.features.Has(Feature::kProtocol5)) write->guards.clear();
+    if (!s.core.features.Has(Feature::kProtocol5)) {
+      // During a rolling upgrade, only the gate's own lookup guards it.
+      if (std::ranges::any_of(write->guards, &MemberGuard::empty))
+        return s.core.Reply(request.id, NoMemberError(*write));
+      write->guards.clear();
+    }
     DeleteIfExpiryHasPassed(s.core, *write);
     SetTimesOfExpiry(s.core, *write);
     s.Coordinate(std::move(request), *partition, now);

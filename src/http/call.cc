@@ -9,6 +9,8 @@
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
 #include "crdt/check.h"
+#include "crdt/json/value.h"
+#include "crdt/text.h"
 #include "net/byte_order_mark.h"
 #include "src/client/json_draft.h"
 #include "src/client/operations/answers.h"
@@ -30,6 +32,25 @@ constexpr char kMergePatch[] = "application/merge-patch+json";
 
 std::vector<std::string> ItemsOf(absl::string_view list) {
   return absl::StrSplit(list, absl::ByAnyChar(", \t"), absl::SkipEmpty());
+}
+
+// A marked object would replace the stored one, where a merge patch must merge.
+absl::Status CheckNoObjectIsMarked(absl::string_view patch,
+                                   const std::vector<std::string>& pointers) {
+  if (pointers.empty()) return absl::OkStatus();
+  DOVETAIL_ASSIGN_OR_RETURN(crdt::ParsedJson json,
+                            crdt::ParsedJson::Parse(patch, crdt::kJsonDepthMax,
+                                                    crdt::kJsonValuesMax));
+  for (const std::string& pointer : pointers) {
+    const auto found = crdt::FindByPointer(json.root(), pointer);
+    if (!found.ok() || !(*found)->is_object()) continue;
+    return absl::InvalidArgumentError(absl::StrCat(
+        "parameter atomic: a merge patch cannot mark the object ",
+        crdt::QuoteJson(pointer),
+        ". One that is atomic stays so without the parameter; to replace it, "
+        "use a `set` step with \"atomic\""));
+  }
+  return absl::OkStatus();
 }
 
 // When proxies compress, they weaken a tag or append the coding, as in
@@ -201,6 +222,7 @@ absl::StatusOr<Operation> CallParser::ParseMutation(const ObjectId& object) {
   if (type == kJson && IsEmptyArray(value)) value = "{}";
   if (type == kMergePatch ||
       !absl::StartsWith(absl::StripLeadingAsciiWhitespace(value), "[")) {
+    DOVETAIL_RETURN_IF_ERROR(CheckNoObjectIsMarked(value, arguments.atomic));
     JsonText changes(std::move(value));
     changes.atomic = std::exchange(arguments.atomic, {});
     DOVETAIL_ASSIGN_OR_RETURN(value, JsonPatch().Update(changes).text());

@@ -97,6 +97,11 @@ class Peers(HttpCase):
                 self.assertEqual(self.api("GET", it).json, {"pos": [1, 2]})
         self.expect(422, self.api("PUT", path_of(checked, "json", "k"),
                                   {"pos": [1]}), "minItems")
+        it = path_of(plain, "json", "k")
+        self.api("PUT", it + "?atomic=/pos", {"pos": {"x": 1, "y": 2}})
+        self.expect(400, self.api("PATCH", it + "?atomic=/pos", {"pos": {}}))
+        self.expect(204, self.api("PATCH", it, {"pos": {"x": None}}))
+        self.assertEqual(self.api("GET", it).json, {"pos": {"y": 2}})
 
 
 main()

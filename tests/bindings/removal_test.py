@@ -5,7 +5,9 @@ import contextlib
 import itertools
 import random
 import re
+import signal
 import threading
+import time
 
 from fixture import dovetail, harness, main, unique
 from http_fixture import HttpCase, path_of
@@ -90,12 +92,18 @@ class Quick(RemovalCase):
     def test_an_edge_invites_and_then_leaves(self):
         tag = self.new_list()
         edge = self.enterContext(dovetail.Edge(
-            self.folder / "leaver", self.urls, auto_sync=False,
+            self.folder / "leaver", self.urls[0], auto_sync=False,
             identity=self.token_file("bob")))
         edge.subscribe("lists", tag)
         self.sync(edge)
         editors(edge, tag).add("carl")
         editors(edge, tag).remove("bob")
+        # The writes may be applied after their replies have timed out.
+        for node in self.cluster.nodes[1:]:
+            node.process.send_signal(signal.SIGSTOP)
+        self.assertRaises(dovetail.Error, edge.sync, timeout=2)
+        harness.heal(self.cluster)
+        time.sleep(2)
         with contextlib.suppress(dovetail.FailedPrecondition):  # to subscribe
             edge.sync()
         self.assertEqual((edge.pending(), self.members(tag)), ([], {"carl"}))

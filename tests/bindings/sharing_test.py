@@ -179,7 +179,7 @@ class Calls(SharingCase):
                                    ("{l:$*}", "b", "read")])
         self.cli("revoke", *rule, "a")
         done = self.cli("revoke", *rule, "c", check=False)
-        self.assertRegex(done.stderr, "--if-member b` would still allow")
+        self.assertRegex(done.stderr, "did you mean .* --if-member b`")
         self.assertEqual(done.returncode, 1)
         self.assertIn("--if-member b",
                       self.cli("revoke", "user/*", "all", "two").stdout)

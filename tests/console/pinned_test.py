@@ -125,6 +125,12 @@ class Moved(Pinned):
         self.configure(self.original, advertise="localhost")
         self.check_needs_consent('advertise "localhost"')
 
+    def test_a_copy_made_of_hard_links(self):
+        shutil.rmtree(self.copy.data)
+        shutil.copytree(self.original.data, self.copy.data,
+                        copy_function=os.link)
+        self.check_refused(self.copy, self.original.peer_address)
+
     def test_another_address_alone_needs_no_consent(self):
         self.configure(self.copy, data_dir=self.original.data)
         self.restart(self.copy)

@@ -24,9 +24,9 @@ crdt::Operation ChangeOfEditors(crdt::Verb verb, std::string member) {
 
 // Bob and Carl are editors, who may change that set. Node 0 is the leaseholder.
 struct Editors : Fleet {
-  Editors() {
+  explicit Editors(bool is_upgraded = true) {
     cluster.Enable(kDefaultFeatures);
-    cluster.Enable(kAutomaticFeatures);
+    if (is_upgraded) cluster.Enable(kAutomaticFeatures);
     Run(absl::Seconds(3));
     for (const char* member : {"bob", "carl"})
       Write(ChangeOfEditors(crdt::Verb::kAdd, member));
@@ -87,6 +87,30 @@ TEST_CASE("Guards: a forged token cannot cancel a removal in advance") {
         removal.id.first};
     CHECK(absl::IsInvalidArgument(it.TryAs("bob", sender, forged)));
     REQUIRE(it.cluster.WriteOnce(1, removal).ok());
+    CHECK(it.InTheEnd() == "{carl}");
+  }
+}
+
+TEST_CASE("Guards: a member who has left learns only what had been applied") {
+  for (const bool is_upgraded : {true, false}) {
+    Editors it(is_upgraded);
+    crdt::SessionWriter bob = it.NewWriter();
+    const auto upload = [&](crdt::Verb verb) {
+      const Fleet::Prepared prepared =
+          bob.Prepare({ChangeOfEditors(verb, "bob")}, {kNowMs, 0}).value();
+      WriteRequest write{prepared.operations, prepared.id};
+      write.offline.emplace();
+      write.subject = "bob";
+      return write;
+    };
+    const auto send = [&](WriteRequest write, MemberGuard guard) {
+      write.guards = {std::move(guard)};
+      return it.Await(it.cluster.Submit(1, write, {})).body.status();
+    };
+    const WriteRequest leave = upload(crdt::Verb::kRemove);
+    REQUIRE(send(leave, {leave.operations[0].object}) == absl::OkStatus());
+    CHECK(send(leave, {}).ok() == is_upgraded);
+    CHECK(absl::IsPermissionDenied(send(upload(crdt::Verb::kAdd), {})));
     CHECK(it.InTheEnd() == "{carl}");
   }
 }

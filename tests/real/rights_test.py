@@ -71,6 +71,8 @@ def check_denial(cluster: Cluster, web: Program) -> Iterator[str]:
     while not any(line["ok"] for line in lines.results):
         harness.require(time.monotonic() < deadline, "nothing was written")
         time.sleep(0.02)
+    itself = cluster.run(["deny", "node/b"], cluster.nodes[1], check=False)
+    harness.require("cut itself off" in itself.stderr, itself)
     cluster.run(["deny", "client/web"], cluster.nodes[1])
     # What is refused may take its time: it is tried at all nodes.
     time.sleep(CUT_OFF_SECONDS_MAX)

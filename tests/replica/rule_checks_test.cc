@@ -81,7 +81,9 @@ TEST_CASE("Revoke: it takes narrower rules along, and fails on wider ones") {
       {"user/* read n {u:$sub}", "user/ann read n {u:ann}x", nullptr},
       {"user/* read n {u:$sub}", "user/* read n {u:ann}", nullptr},
       {"user/* read n {l:$*}$?s", "user/* read n {l:$*}item/$?s", nullptr},
-      {"user/* read n {l:$*}$?s", "user/* read n {l:$*}$?typo", nullptr}};
+      {"user/* read n {l:$*}$?s", "user/* read n {l:$*}$?typo", nullptr},
+      {"user/* read n {u:$sub}", "user/* read n {u:$subs}", nullptr},
+      {"client/a read b cards:", "client/a read b crads:", nullptr}};
   for (const auto& [grants, revoked, left] : cases) {
     CAPTURE(std::string(grants));
     CAPTURE(std::string(revoked));
@@ -90,7 +92,7 @@ TEST_CASE("Revoke: it takes narrower rules along, and fails on wider ones") {
     RightsChange revocation = ChangeOfRule(revoked, false);
     if (left == nullptr) {
       const absl::Status refused = table.Change(NodeId{1}, 2, revocation);
-      CHECK(absl::StrContains(refused.message(), "would still allow it"));
+      CHECK(absl::StrContains(refused.message(), "nothing was changed"));
       CHECK(table == before);
       revocation.is_exact = true;
     }

@@ -339,7 +339,7 @@ TEST_CASE("Schemas: a new pattern must be portable and quick to compile") {
   CHECK(absl::IsFailedPrecondition(check(R"(^(?<y>\d{4})$)", 1, true)));
   // Release 0.4.0 accepted these, with RE2's meaning, which they keep.
   for (const char* pattern : {"(?i)ab", R"(\Aab\z)", "[[:alpha:]]", R"(\pL)",
-                              R"(^\pL{2}x?[\pL]{0,50}$)"}) {
+                              R"(a\Bb)", R"(^\pL{2}x?[\pL]{0,50}$)"}) {
     CAPTURE(std::string(pattern));
     CHECK(absl::IsInvalidArgument(check(pattern)));
     CHECK(CompileWithRe2(pattern).value()("ab"));

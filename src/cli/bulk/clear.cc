@@ -59,8 +59,9 @@ absl::Status DeleteHidden(Client& client, const ClusterView& view,
         unasked.Update(absl::UnavailableError(absl::StrCat(
             "the objects that could be listed are deleted, but ",
             node.member.name,
-            " may still have others: ", page.status().message(),
-            ". Run the command again when all members can be reached")));
+            " may still have others, and must answer at its advertised "
+            "address: ",
+            page.status().message())));
         break;
       }
       DOVETAIL_RETURN_IF_ERROR(DeleteAll(client, page->hidden, range.call));

@@ -176,9 +176,14 @@ std::optional<JsonValue> UniteTypes(const std::vector<JsonValue>& choices,
 void RewriteRecord(JsonValue& schema) {
   if (schema.Find("properties") != nullptr) return;
   const JsonValue* const patterns = schema.Find("patternProperties");
-  if (patterns != nullptr && patterns->children.size() == 1 &&
-      std::ranges::contains(Keywords{"", ".*", "^.*$", "^(.*)$", "^[\\s\\S]*$"},
-                            patterns->children[0].name)) {
+  const auto is_one_of = [patterns](Keywords all) {
+    return patterns != nullptr && patterns->children.size() == 1 &&
+           std::ranges::contains(all, patterns->children[0].name);
+  };
+  // The latter leave names with a line break to additionalProperties.
+  if (is_one_of({"", ".*", "^[\\s\\S]*$"}) ||
+      (is_one_of({"^.*$", "^(.*)$"}) &&
+       schema.Find("additionalProperties") == nullptr)) {
     PutKeyword(schema, "additionalProperties", patterns->children[0]);
     DropKeywords(schema, {"patternProperties"});
   }

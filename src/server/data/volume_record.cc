@@ -11,7 +11,6 @@
 #include "src/files/files.h"
 #include "src/server/data/address_pin.h"
 #include "src/server/data/file_identity.h"
-#include "src/server/data/node_file.h"
 #include "src/server/system/process.h"
 
 namespace dovetail::server {
@@ -32,9 +31,9 @@ std::string VolumePath(const Config& config) {
 
 absl::StatusOr<std::string> VolumeText(const Config& config,
                                        const ClusterState& state) {
-  DOVETAIL_ASSIGN_OR_RETURN(
-      const std::string file,
-      IdentityOfFile(absl::StrCat(config.data_dir, "/", kNodeFile)));
+  // Of the directory, because a copy can share its files through hard links.
+  DOVETAIL_ASSIGN_OR_RETURN(const std::string file,
+                            IdentityOfFile(config.data_dir));
   return absl::StrCat("host ", HostName(), "\nadvertise \"",
                       config.advertise.host, "\"\n",
                       AddressToPin(config, state), "\n", file);
