@@ -48,7 +48,7 @@ full_tier(dovetail-count dovetail-fleet dovetail-micro dovetail-ring-table
 process_test("the table of large objects can be made"
              large_objects.py --elements 5000)
 process_test("real: no input at a limit stalls a node or exceeds its memory"
-             limits.py FULL TIMED)
+             limits.py FULL TIMED CORES 2)
 process_test("the benchmark of an idle node runs" idle.py FULL --scale 0.01
              --seconds 0.5)
 process_test("the benchmark of rules, indexes, buckets and schemas runs"

@@ -213,7 +213,7 @@ def member_cannot_be_asked(site):
     site.kill("a")
     site.start("a", f"--advertise {site.address('nowhere')}")
     site.soon("a", "bucket clear b --yes")
-    site.run("a", STEPS["U"], "cannot check.*advertised addresses", 3)
+    site.run("a", STEPS["U"], "cannot check.*advertised addresses", 4)
     bulk.require_same(bulk.contents(site, "a"), set(), "after the refusal")
 
 

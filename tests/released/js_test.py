@@ -81,7 +81,7 @@ def run_beside_cluster(options: argparse.Namespace, script: Path,
             first = cluster.nodes[0]
             for bucket in BUCKETS:
                 cluster.run(["grant", "user/*", "read,list,write,delete",
-                             bucket], first)
+                             bucket, "--shared"], first)
             yield from failures(
                 ["node", shutil.copy(script, site)],
                 [first.address, url, str(token_file), f"{directory}/js-edge",

@@ -92,7 +92,7 @@ class LoneNode(Contact):
 
     def admit_users(self, bucket: str, *prefix: str) -> None:
         self.run("grant", "user/*", "read,list,write,delete", bucket,
-                 *prefix).check_returncode()
+                 *prefix, "--shared").check_returncode()
 
     def __enter__(self) -> "LoneNode":
         with open(self._log, "ab") as log:

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <cmath>
 #include <deque>
-#include <format>
 #include <initializer_list>
 #include <map>
 #include <optional>
@@ -16,6 +15,7 @@
 #include "absl/strings/strip.h"
 #include "crdt/json/schema.h"
 #include "crdt/text.h"
+#include "crdt/types/score.h"
 
 namespace dovetail::cli {
 namespace {
@@ -268,7 +268,7 @@ class SchemaRewriter {
     const std::optional<double> other = NumberOf(schema.Find(inclusive));
     if (!other || direction * next > direction * *other)
       PutKeyword(schema, inclusive,
-                 {.text = texts_.emplace_back(std::format("{}", next + 0.0))});
+                 {.text = texts_.emplace_back(crdt::ScoreText(next + 0.0))});
     DropKeywords(schema, {exclusive});
   }
 
