@@ -16,10 +16,12 @@ from lone_node import LoneNode, harness
 SCHEMA = '{"properties": {"n": {"type": "integer"}, "s": {"pattern": "^a+$"}}}'
 # A name, the limit, and the command that adds an entry.
 TABLES = [
-    ("rules", 1023, lambda i: ["grant", "client/app", "read,write", "b", f"p{i}:"]),
+    ("rules", 1023,
+     lambda i: ["grant", "client/app", "read,write", "b", f"p{i}:"]),
     ("indexes", 256, lambda i: ["index", "create", "b", f"/f{i}"]),
     ("buckets", 1024, lambda i: ["bucket", "create", f"b{i}"]),
-    ("schemas", 256, lambda i: ["schema", "set", "b", "-", "--prefix", f"p{i}:"])]
+    ("schemas", 256,
+     lambda i: ["schema", "set", "b", "-", "--prefix", f"p{i}:"])]
 
 
 def measure(node, name, limit, command, writes):
@@ -39,8 +41,8 @@ def measure(node, name, limit, command, writes):
         for i in range(begin, end):
             node.must(*command(i), lines=SCHEMA)
         each = (node.cpu_seconds() - before) / max(1, end - begin)
-        print(f"{name:8}{end:6}{each * 1000:8.1f} ms each{write_us():10.0f} us a "
-              "write", flush=True)
+        print(f"{name:8}{end:6}{each * 1000:8.1f} ms each"
+              f"{write_us():10.0f} us a write", flush=True)
 
 
 def play(options, directory):

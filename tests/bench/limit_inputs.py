@@ -42,7 +42,8 @@ def values(size, count):
 
 # A name, the limit, and an operation of a given size.
 LIMITS = [
-    ("bucket name", 256, lambda n: on("counter", "add", bucket="b" * n, amount=1)),
+    ("bucket name", 256,
+     lambda n: on("counter", "add", bucket="b" * n, amount=1)),
     ("key", 4 * KIB, lambda n: on("counter", "add", "k" * n, amount=1)),
     ("field name", 4 * KIB,
      lambda n: on("map", "add", path=["f" * n + ":counter"], amount=1)),

@@ -34,7 +34,8 @@ class Peers(HttpCase):
                 (400, put + "Host: other\r\n\r\n"),
                 (404, f"GET {it} HTTP/1.0\r\n\r\n"),
                 (404, f"\r\nGET {it} HTTP/1.1\r\nHost: h\r\n\r\n")):
-            self.assertRegex(self.send(request), f"^HTTP/1.1 {status} ", request)
+            self.assertRegex(self.send(request), f"^HTTP/1.1 {status} ",
+                             request)
         date = email.utils.parsedate_to_datetime(
             self.api("GET", it).headers["Date"])
         self.assertAlmostEqual(date.timestamp(), time.time(), delta=300)

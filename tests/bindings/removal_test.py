@@ -84,7 +84,8 @@ class Quick(RemovalCase):
         for add_himself in as_client, over_http, as_edge:
             tag = self.new_list()
             editors(bob, tag).add("carl")
-            self.expect(404, api("GET", path_of("lists", "json", tag + "item/")))
+            item = path_of("lists", "json", tag + "item/1")
+            self.expect(404, api("GET", item))
             editors(ann, tag).remove("bob")
             add_himself(tag)
             self.assertEqual(self.members(tag), {"carl"})

@@ -29,8 +29,9 @@ PATTERNS = [
     r"^(?<year>\d{4})$", r"\ud83d\ude00", r"^\u{1F600}$", r"\bb", r"[\b]",
     r"b$", r"^b", r"^[\w-]+$", r"[[]", r"\cJ", r"\x61\/", r"^\D\W$"]
 TEXTS = ["", "ab", "a b", "a\u00a0b", "\u00a0", "a\u3000b", "\ufeff", "\v",
-         "\u0085", "a\rb", "a\nb", "ab\n", "a\u2028b", "größe", "λ", "😀", "2027",
-         "٢٠٢٧", "a-b", "[", "\b", "a/", "é" * 1000, "a" * 1001, "a" * 2001]
+         "\u0085", "a\rb", "a\nb", "ab\n", "a\u2028b", "größe", "λ", "😀",
+         "2027", "٢٠٢٧", "a-b", "[", "\b", "a/", "é" * 1000, "a" * 1001,
+         "a" * 2001]
 TYPES = ["null", "boolean", "integer", "number", "string", "array", "object"]
 
 

@@ -37,7 +37,8 @@ class WebCase(ClusterCase):
 
     @classmethod
     def grant(cls, prefix, bucket="notes"):
-        rule = ("grant", "user/*", "read,list,write,delete", bucket, prefix)
+        rule = ("grant", "user/*", "read,list,write,delete", bucket,
+                prefix or "--shared")
         harness.wait_until(lambda: cls.cli(*rule, check=False).returncode == 0,
                            "the rule to be accepted")
         cls.everywhere("rights", printing=prefix)

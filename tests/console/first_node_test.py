@@ -16,8 +16,8 @@ class FirstNode(Scenario):
         return {name for name, it in self.members().items() if it["partitions"]}
 
     def grow_from_one(self, host):
-        self.first, = self.prepare("a", secured=False, places=[Place(host=host)],
-                                   settings="autopilot = true\ninsecure = true")
+        self.first, = self.prepare("a", "autopilot = true\ninsecure = true",
+                                   secured=False, places=[Place(host=host)])
         config = Path(self.first.config)
         config.write_text(config.read_text().split("[[members]]")[0])
         self.enterContext(self.cluster)

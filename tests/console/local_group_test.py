@@ -1,4 +1,4 @@
-"""With `local_group`, the plaintext ports serve only the accounts of a group."""
+"""With `local_group`, the plaintext ports serve only a group's accounts."""
 
 import grp
 import os
