@@ -27,13 +27,21 @@ absl::StatusOr<bool> IsInAnySet(crdt::StateView& state,
   return false;
 }
 
-}  // namespace
-
 absl::Status NoMemberError(const WriteRequest& write) {
   return absl::PermissionDeniedError(
       absl::StrCat(kUserPrefix, write.subject,
                    " may not write here without being a member; nothing was "
                    "written"));
+}
+
+}  // namespace
+
+absl::Status FitGuards(FeatureSet features, WriteRequest& write) {
+  if (features.Has(Feature::kProtocol5)) return absl::OkStatus();
+  if (std::ranges::any_of(write.guards, &MemberGuard::empty))
+    return NoMemberError(write);
+  write.guards.clear();
+  return absl::OkStatus();
 }
 
 absl::Status CheckGuards(crdt::StateView& state, const WriteRequest& write,

@@ -12,13 +12,16 @@
 #include "absl/types/span.h"
 #include "crdt/operation.h"
 #include "crdt/state_view.h"
+#include "replica/features.h"
 #include "replica/request.h"
 
 namespace dovetail::replica {
 
-absl::Status NoMemberError(const WriteRequest& write);
+// During a rolling upgrade, only the gate's own lookup guards a write, so this
+// drops its guards. Errors: PermissionDenied if one admits nobody.
+absl::Status FitGuards(FeatureSet features, WriteRequest& write);
 
-// Errors: that one, which is PermissionDenied; those of `state`.
+// Errors: PermissionDenied; those of `state`.
 absl::Status CheckGuards(crdt::StateView& state, const WriteRequest& write,
                          uint64_t now_ms);
 

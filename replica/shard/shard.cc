@@ -124,12 +124,8 @@ void Shard::HandleRequest(ClientRequest request, Now now,
   if (auto* write = std::get_if<WriteRequest>(&request.body)) {
     absl::StatusOr<PartitionId> partition = PartitionOfWrite(s.core, *write);
     if (!partition.ok()) return s.core.Reply(request.id, partition.status());
-    if (!s.core.features.Has(Feature::kProtocol5)) {
-      // During a rolling upgrade, only the gate's own lookup guards it.
-      if (std::ranges::any_of(write->guards, &MemberGuard::empty))
-        return s.core.Reply(request.id, NoMemberError(*write));
-      write->guards.clear();
-    }
+    if (absl::Status fits = FitGuards(s.core.features, *write); !fits.ok())
+      return s.core.Reply(request.id, std::move(fits));
     DeleteIfExpiryHasPassed(s.core, *write);
     SetTimesOfExpiry(s.core, *write);
     s.Coordinate(std::move(request), *partition, now);
