@@ -23,7 +23,10 @@ def play(options, directory):
         with LoneNode(options.bin, folder, shards=2, partitions=256) as node:
             node.execute(document(value, str(i)) for i in range(count))
             node.must("cluster", "compact")
-            time.sleep(options.seconds)  # the logs are truncated
+            harness.wait_until(lambda: not any(
+                it["log_entries"]
+                for it in node.cluster.digest(node.node)["partitions"]),
+                "the delta logs to be truncated")
             before = node.cpu_seconds()
             time.sleep(options.seconds)
             share = (node.cpu_seconds() - before) / options.seconds

@@ -3,7 +3,6 @@
 import contextlib
 import http.client
 import json
-import os
 import re
 import subprocess
 import sys
@@ -12,6 +11,7 @@ from pathlib import Path
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "real"))
 import harness as harness  # noqa: E402
 from cluster import Cluster, free_port  # noqa: E402
+from large_objects import cpu_seconds  # noqa: E402
 
 
 class LoneNode(contextlib.AbstractContextManager):
@@ -54,8 +54,7 @@ class LoneNode(contextlib.AbstractContextManager):
             return response.status, response.read()
 
     def cpu_seconds(self):
-        fields = (self.proc / "stat").read_text().rsplit(")", 1)[1].split()
-        return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
+        return cpu_seconds(self.cluster)
 
     def peak_mb(self):
         status = (self.proc / "status").read_text()

@@ -7,7 +7,6 @@ import random
 import re
 import signal
 import threading
-import time
 
 from fixture import dovetail, harness, main, unique
 from http_fixture import HttpCase, path_of
@@ -102,9 +101,10 @@ class Quick(RemovalCase):
         # The writes may be applied after their replies have timed out.
         for node in self.cluster.nodes[1:]:
             node.process.send_signal(signal.SIGSTOP)
-        self.assertRaises(dovetail.Error, edge.sync, timeout=2)
+        self.assertRaises(dovetail.Error, edge.sync, timeout=0.5)
         harness.heal(self.cluster)
-        time.sleep(2)
+        with contextlib.suppress(harness.Wrong):  # else the sync applies them
+            harness.wait_until(lambda: self.members(tag) == {"carl"}, "both", 5)
         with contextlib.suppress(dovetail.FailedPrecondition):  # to subscribe
             edge.sync()
         self.assertEqual((edge.pending(), self.members(tag)), ([], {"carl"}))
