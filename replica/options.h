@@ -169,9 +169,10 @@ struct ShardOptions {
 
   // The most that the scrub reads in a maintenance round (one a second) beyond
   // what scrub_period requires: rows of a shard, and bytes of the node, for the
-  // rows and again for the index. 64 KiB: under 1% of a core.
+  // rows and again for the index. Each row and lookup also counts as some
+  // bytes, so that the budget is about 0.5% of a core for any size of object.
   uint64_t scrub_rows_per_round = 1000;
-  uint64_t scrub_bytes_per_round = 64 << 10;
+  uint64_t scrub_bytes_per_round = 32 << 10;
   // Rows that are read in one turn where somebody waits until all of a
   // partition has been looked at (scrub.h), and when the next turn does so.
   // 1,000 and 20 ms: 2 ms each, 50,000 rows a second, about what filling it

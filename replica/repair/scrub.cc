@@ -21,6 +21,8 @@ using Next = ScrubReader::Next;
 constexpr uint64_t kRowsOfSeek = 100;
 // A large row costs as much as a small one for each so many bytes.
 constexpr uint64_t kBytesOfRow = 256;
+// Likewise for the random read that checks an entry of the index.
+constexpr uint64_t kBytesOfLookup = 4 * kBytesOfRow;
 constexpr uint64_t kRoundsPerSave = 600;
 // A shard is under load from so many requests in a RequestWindow: 400 a second.
 constexpr uint64_t kRequestsOfLoad = 100;
@@ -65,7 +67,8 @@ struct IndexSlice {
 };
 
 IndexSlice ReadIndexSlice(Storage& storage, const std::string& from,
-                          uint64_t entries, uint32_t partitions, bool by_slot) {
+                          uint64_t entries, uint64_t required,
+                          uint32_t partitions, bool by_slot) {
   const auto view = storage.View(ReadMode::kBackground);
   IndexSlice slice;
   std::vector<crdt::ObjectId> listed;
@@ -84,7 +87,7 @@ IndexSlice ReadIndexSlice(Storage& storage, const std::string& from,
            .ok();
   for (crdt::ObjectId& object : listed) {
     // Large objects tend to be neighbours, and the last slice gives no warning.
-    if (slice.bytes >= SliceLimit::kBytes) {
+    if (slice.bytes >= SliceLimit::kBytes && slice.entries >= required) {
       slice.next = IndexKey(object);
       break;
     }
@@ -361,7 +364,8 @@ bool Scrub::LookAtRows(Now now) {
     const uint64_t read =
         RowsBetween(partition, before, place_, core_.placement.partitions())
             .value_or(rows);
-    row_pace_.OnRead(std::max(rows, read), partition.rows().bytes_checked());
+    row_pace_.OnRead(std::max(rows, read),
+                     partition.rows().bytes_checked() + read * kBytesOfRow);
   }
   const bool is_done =
       skip || place_.at_end() || partition.state().quarantined();
@@ -381,14 +385,17 @@ void Scrub::LookAtIndex(uint64_t entries) {
   if (core_.identity.shard != kShardOfIndex) return;
   index_due_ = absl::InfiniteDuration();
   core_.ReadInBackground(
-      [from = index_at_, entries, partitions = core_.placement.partitions(),
+      [from = index_at_, entries, required = index_pace_.required_slice(),
+       partitions = core_.placement.partitions(),
        by_slot = core_.features.Has(Feature::kRedis)](Storage& storage) {
-        return ReadIndexSlice(storage, from, entries, partitions, by_slot);
+        return ReadIndexSlice(storage, from, entries, required, partitions,
+                              by_slot);
       },
       [this, began = core_.steady](const IndexSlice& slice, Now now) {
         index_due_ = NextReadAt(began, now);
         index_at_ = slice.next;
-        index_pace_.OnRead(slice.entries, slice.bytes);
+        index_pace_.OnRead(slice.entries,
+                           slice.bytes + slice.entries * kBytesOfLookup);
         if (index_at_.empty()) index_pace_.EndRound();
         if (slice.failed) ++core_.stats.corruptions;
         for (const crdt::ObjectId& object : slice.without_rows) {

@@ -31,9 +31,8 @@ uint64_t ScrubPace::NextSlice(bool is_sparse) const {
   const uint64_t usual =
       is_sparse ? wanted
                 : std::max(kSliceRowsMin, round_.spare_rows / kSlicesPerRound);
-  const uint64_t required =
-      1 + static_cast<uint64_t>(round_.rows_due) / kSlicesPerRound;
-  return std::min(wanted, std::max(required, std::min(usual, limit_.rows())));
+  return std::min(wanted,
+                  std::max(required_slice(), std::min(usual, limit_.rows())));
 }
 
 void ScrubPace::OnRead(uint64_t rows, uint64_t bytes) {

@@ -37,6 +37,10 @@ class ScrubPace {
   // 0 if the round is over. `is_sparse`: nearly all rows are empty digest
   // leaves, which are not worth turns of their own.
   uint64_t NextSlice(bool is_sparse = false) const;
+  // What the period requires of each slice, however large its rows are.
+  uint64_t required_slice() const {
+    return 1 + static_cast<uint64_t>(round_.rows_due) / kSlicesPerRound;
+  }
   void OnRead(uint64_t rows, uint64_t bytes);
 
  private:

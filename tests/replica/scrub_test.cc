@@ -181,7 +181,9 @@ TEST_CASE("Scrub: an object that gets large again meets the rows it had lost") {
 }
 
 TEST_CASE("Scrub: a round is spread over many turns, and does no less") {
-  Cluster cluster(1);
+  ShardOptions options;
+  options.scrub_bytes_per_round = 1 << 20;
+  Cluster cluster(1, 1, options);
   for (int i = 0; i < 4096; ++i) {  // about one in each leaf
     REQUIRE(cluster.Write(0, WriteTo(absl::StrCat("k", i), "v")).ok());
   }
@@ -297,6 +299,15 @@ TEST_CASE("Scrub: large values are read slowly, but within the period") {
     for (const auto& shard : node.shards)
       CHECK(shard->stats().scrubbed_leaves >= kLeavesPerPartition);
   }
+}
+
+TEST_CASE("Scrub: an idle node does not look up many small objects") {
+  Halves node(ShardOptions().scrub_rows_per_round);
+  for (int i = 0; i < 2'000; ++i) node.Write(Count(absl::StrCat("k", i), 1));
+  node.storage.entries = 0;
+  for (int i = 0; i < 10 * 50; ++i) node.Round(absl::Milliseconds(20));
+  CHECK(node.storage.entries > 100);
+  CHECK(node.storage.entries < 1'000);
 }
 
 // It was passed over in turns that had changed it, which were all there were.

@@ -36,6 +36,8 @@ replica::ShardOptions ToShardOptions(const PlanOptions& plan) {
       absl::Microseconds(plan.truncate_again_after_us);
   options.scrub_rows_per_round =
       static_cast<uint64_t>(plan.scrub_rows_per_round);
+  // Plans choose the rows so that a pass ends within the run.
+  options.scrub_bytes_per_round = uint64_t{1} << 30;
   options.big_leaf_rows = static_cast<uint64_t>(plan.big_leaf_rows);
   options.piece_bits = static_cast<int>(plan.piece_bits);
   options.divide_rows_per_round =
