@@ -1,24 +1,39 @@
 """Tests of the house's own tools: each tidiness rule and the linters find a
 planted fault and leave good code alone; the tally counts what ctest reports."""
 
-import json
+import contextlib
+import io
 import os
 import shutil
+import subprocess
 import sys
 import tempfile
 import unittest
 from pathlib import Path
+from unittest import mock
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
-import gcc_check  # noqa: E402
+import class_sizes  # noqa: E402
 import lint  # noqa: E402
 import tally  # noqa: E402
 import tidy  # noqa: E402
+
+ESLINT = os.path.join(lint.ROOT, "src/js/node_modules/.bin/eslint")
 
 
 def guarded(path, body):
     guard = "DOVETAIL_" + path.replace("/", "_").replace(".", "_").upper() + "_"
     return f"#ifndef {guard}\n#define {guard}\n{body}\n#endif\n"
+
+
+def run(*command, **options):
+    return subprocess.run(command, capture_output=True, text=True, check=False,
+                          **options)
+
+
+def methods(lines, head="void Big::F() {"):
+    """So many lines, in functions of ten."""
+    return (f"{head}\n" + "  x();\n" * 8 + "}\n") * (lines // 10)
 
 
 class TidyTest(unittest.TestCase):
@@ -106,9 +121,31 @@ class TidyTest(unittest.TestCase):
         for target, count in (("net/io/event_loop.h", 1),
                               ("src/edge/directory.h", 1),
                               ("replica/store/rocks_storage.h", 1),
+                              ("src/client/connection/socket_platform.h", 1),
+                              ("src/client/connection/platform.h", 0),
+                              ("src/edge/core/b.h", 0),
                               ("net/io/endpoint.h", 0), ("src/edge/edge.h", 0)):
             found = self.of_code("src/edge/core/a.cc", f'#include "{target}"\n')
             self.assertEqual(count, len(found), (target, found))
+
+    def test_a_rule_that_names_a_moved_file_is_found(self):
+        names = tidy.Tree(lint.ROOT).files
+        moved = {name.replace("connection/socket_", "socket_"): ""
+                 for name in names}
+        self.assertEqual(
+            ["tests/tidy.py: a rule names src/client/connection/socket_*, "
+             "which matches no file"],
+            [it for it in self.findings({**moved, "README.md": "## Figures"})
+             if "a rule names" in it])
+
+    def test_a_mark_that_excuses_any_failure_is_found(self):
+        for mark in ("should_fail()", "may_fail()", "expected_failures(2)"):
+            code = f'TEST_CASE("a" * doctest::{mark});'
+            self.assert_found(self.of_code("tests/a.cc", code), "excuses any")
+        for path, text in (
+                ("tests/a.cmake", "set_tests_properties(a WILL_FAIL ON)"),
+                ("tests/a.py", "@unittest.expectedFailure\ndef f(): pass")):
+            self.assert_found(self.findings({path: text}), "excuses any")
 
     def test_every_banned_call_is_found(self):
         for call in ("absl::Now()", "std::chrono::steady_clock::now()",
@@ -159,6 +196,42 @@ class TidyTest(unittest.TestCase):
         self.assert_found(self.findings(
             {"tests/a.py": "def f():\n" + "    x()\n" * 70,
              "tests/b.py": "import a\nimport b\n"}), "a function of 71 lines")
+
+    def of_classes(self, *sources, record=""):
+        files = {f"src/{n}.cc": text for n, text in enumerate(sources)}
+        return self.findings({**files, "src/CMakeLists.txt": "*.cc",
+                              class_sizes.RECORD: record})
+
+    def test_a_class_is_measured_over_all_its_files(self):
+        self.assertEqual([], self.of_classes(methods(300), methods(300)))
+        for more in (methods(10), methods(10, "Big::Big() : a_{1}, b_(2) {"),
+                     methods(10, "std::function<a::B(int)> Big::F() {"),
+                     methods(10, "bool Big::operator<(Big b) const {"),
+                     "class Big {\n" + methods(10, "void F() {") + "};"):
+            self.assertEqual(
+                ["src/0.cc: Big has 610 lines of methods in all files; "
+                 "at most 600"],
+                self.of_classes(methods(400), methods(200), more))
+        for scopes in (("a", "b"), ("", "")):
+            self.assertEqual([], self.of_classes(*(
+                f"namespace {name} {{\n{methods(400)}}}" for name in scopes)))
+
+    def test_a_recorded_class_may_only_shrink(self):
+        record = class_sizes.record({"src/0.cc": methods(700)})
+        for lines in (700, 610):
+            self.assertEqual([], self.of_classes(methods(lines), record=record))
+        self.assert_found(self.of_classes(methods(710), record=record),
+                          "at most 700")
+        for lines in (600, 0):
+            self.assert_found(self.of_classes(methods(lines), record=record),
+                              "Big is within the limit or gone")
+
+    def test_only_a_file_of_one_class_may_be_long(self):
+        self.assertEqual([], self.of_classes(methods(600) + "\n" * 100))
+        for text in (methods(400) + methods(300, "void Other::F() {"),
+                     methods(50) + methods(650, "void Free() {")):
+            self.assert_found(self.of_classes(text), "700 lines; at most 600")
+        self.assert_found(self.of_code("tests/a.cc", methods(700)), "700 lines")
 
     def test_dead_files_are_found(self):
         found = self.findings({
@@ -278,6 +351,54 @@ class LintTest(unittest.TestCase):
         passed = lint.Passed(self.root, self.build)
         self.assertEqual([False, False, True], [*map(passed.has, names)])
 
+    def test_a_shallow_clone_fails(self):
+        self.commit()
+        self.write("src/a.py", "")
+        self.commit()
+        clone = os.path.join(self.build, "clone")
+        lint.git(self.root, "clone", "--depth=1", f"file://{self.root}", clone)
+        done = run(sys.executable, f"{clone}/tests/lint.py", "--build", clone)
+        self.assertEqual(1, done.returncode)
+        self.assertIn("git fetch --unshallow", done.stderr)
+
+    def lint_new(self, name, bad, good):
+        """The one finding among a bad, a good and an exempt bad file."""
+        self.write(f"old_{name}", bad)
+        release = self.commit()
+        self.write(lint.OLDER, f"old_{name}\n")
+        self.write(f"bad_{name}", bad)
+        self.write(f"good_{name}", good)
+        with (mock.patch.multiple(lint, ROOT=self.root, RELEASE=release,
+                                  UNTYPED_RELEASE=release, FIRST_LINT=release),
+              mock.patch.object(sys, "argv", ["lint.py", "--build", self.build,
+                                              "--since", self.commit()]),
+              contextlib.redirect_stdout(io.StringIO()) as output):
+            self.assertEqual(1, lint.main())
+        finding, _ = output.getvalue().splitlines()
+        return finding
+
+    @unittest.skipUnless(shutil.which(lint.CLANG_FORMAT), "no formatter here")
+    def test_unformatted_cpp_is_found(self):
+        self.assertEqual("bad_a.h: not formatted; run ./dev format",
+                         self.lint_new("a.h", "int  a ;\n", "int a;\n"))
+
+    @unittest.skipUnless(shutil.which(lint.PRETTIER), "no Prettier here")
+    def test_unformatted_javascript_is_found(self):
+        self.assertEqual("bad_a.mjs: not formatted; run ./dev format",
+                         self.lint_new("a.mjs", "let  a\n", "let a;\n"))
+
+    @unittest.skipUnless(shutil.which("shellcheck"), "no ShellCheck here")
+    def test_a_bug_in_a_script_is_found(self):
+        found = self.lint_new("a.sh", "#!/bin/sh\nls $1", '#!/bin/sh\nls "$1"')
+        self.assertRegex(found, r"^bad_a.sh:2:.*SC2086")
+
+    @unittest.skipUnless(shutil.which(ESLINT), "no ESLint here")
+    def test_the_console_must_not_parse_html(self):
+        done = run(ESLINT, "-c", "src/js/eslint.config.js", "--stdin",
+                   "--stdin-filename=src/console/page/a.js", cwd=lint.ROOT,
+                   input="document.body.innerHTML = location.hash;\n")
+        self.assertRegex(done.stdout, r"no-restricted-properties\s+. 1 problem")
+
     def test_only_new_source_is_type_checked(self):
         untyped = "def f(x):\n    return x\n"
         self.write("src/old.py", untyped)
@@ -288,24 +409,6 @@ class LintTest(unittest.TestCase):
         self.assertEqual(["src/new.py"], names)
         self.assertIn("missing a type annotation",
                       lint.mypy(self.root, self.build, names)[0])
-
-
-class GccCheckTest(unittest.TestCase):
-    def test_only_the_batches_of_changed_files_are_compiled(self):
-        with tempfile.TemporaryDirectory() as folder:
-            root = Path(folder)
-            units = []
-            for name, text in (("good", "int a;"), ("bad", "int b = c;")):
-                (root / f"{name}.cc").write_text(text)
-                batch = root / f"unity_{name}.cxx"
-                batch.write_text(f'#include "{root}/{name}.cc"\n')
-                units.append({"directory": folder, "file": str(batch),
-                              "command": f"g++ -c {batch}"})
-            (root / "compile_commands.json").write_text(json.dumps(units))
-            self.assertEqual([], gcc_check.errors(root, [root / "good.cc"]))
-            for changed in ("bad.cc", "bad.h"):
-                error, = gcc_check.errors(root, [root / changed])
-                self.assertIn("bad.cc:1:", error)
 
 
 CASE = '<testcase name="{}" status="{}">{}</testcase>'
@@ -332,6 +435,44 @@ class TallyTest(unittest.TestCase):
             for name, status in (("a", "run"), ("b", "fail")))
             + "</testsuite>")
         self.assertRegex(output, r"(?s)^b:\s+line 90\n.*line 99$")
+
+    def test_the_todo_tests_of_node_are_listed(self):
+        folder = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        (folder / "a.mjs").write_text(
+            'const LATER = { todo: true };\ntest("a", LATER, f);\n'
+            'test("b", { timeout: 1 }, f);\ntest(\n  "c",\n  { todo: 1 });\n'
+            'test("d", f);\ntest.todo("e");\n')
+        self.assertEqual([f"{name} (todo in a.mjs)" for name in "ace"],
+                         tally.todo_tests(folder))
+
+
+DEFECTS = """
+#define DOCTEST_CONFIG_IMPLEMENT_WITH_MAIN
+#include "tests/known_defect.h"
+TEST_CASE("open") { std::printf("%5000s\\n", "noise"); KNOWN_DEFECT(1 > 2); }
+TEST_CASE("fixed") { KNOWN_DEFECT(2 > 1); }
+TEST_CASE("setup") { REQUIRE(false); KNOWN_DEFECT(1 > 2); }
+"""
+
+
+class KnownDefectTest(unittest.TestCase):
+    def test_only_the_named_assertion_may_fail_and_it_is_listed(self):
+        folder = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        built = run("g++", f"-I{lint.ROOT}", "-xc++", "-", "-o", folder / "a",
+                    input=DEFECTS, cwd=folder)
+        self.assertEqual(0, built.returncode, built.stderr)
+        (folder / "CTestTestfile.cmake").write_text(
+            'add_test("sim: known defect: plan" true)\n' + "".join(
+                f'add_test({name} "{folder}/a" -tc={name})\n'
+                for name in ("open", "fixed", "setup")))
+        ctest = run("ctest", "--output-junit", "report.xml", cwd=folder)
+        lines = run(sys.executable, tally.__file__, folder / "report.xml",
+                    str(ctest.returncode)).stdout.splitlines()
+        self.assertIn("KNOWN DEFECT: open (1 > 2)", lines)
+        self.assertIn("KNOWN DEFECT: plan", lines)
+        self.assertEqual(["fixed", "setup"], [
+            line.split()[1] for line in lines if line.startswith("FAILED: ")])
+        self.assertEqual("2 passed, 2 failed", lines[-1])
 
 
 if __name__ == "__main__":

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Do clang-tidy, flake8 and mypy find a bug in the files that are not exempt?
+"""Do the linters and formatters object to a file that is not exempt?
 
   ./dev lint
   ./dev lint --since COMMIT    # only the files that differ from it
@@ -8,7 +8,8 @@
 Exempt are the files in tests/lint_older.txt. They are of the first release and
 stand there under the names that they had in it: git tells what they are called
 now. Lines may only be removed from that list. mypy checks the Python under src/
-that was added after the second release.
+that was added after the second release, and ShellCheck the scripts that are
+newer than this one.
 
 Most of the time goes into the headers of libraries. So files are looked at
 many together, and again only when they have changed: those that passed are
@@ -31,10 +32,15 @@ ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 RELEASE = "5aa9710"
 OLDER = "tests/lint_older.txt"
 UNTYPED_RELEASE = "666189f"
+FIRST_LINT = "ae8f8994"
 TOGETHER_MAX = 60        # files in one run of clang-tidy
 FLAKE8 = ("flake8", "--isolated", "--max-line-length=80")
 MYPY = ("mypy", "--strict", "--follow-imports=silent", "--no-error-summary")
 CLANG_TIDY = "clang-tidy-22"
+CLANG_FORMAT = "clang-format-22"
+PRETTIER = os.path.join(ROOT, "src/js/node_modules/.bin/prettier")
+CPP = (".h", ".cc")
+JAVASCRIPT = (".js", ".mjs", ".ts")
 # Programs as they were written against a release: never changed.
 KEPT = re.compile(r"tests/released/[0-9a-f]{7,}/")
 WITH_TEST_CLUSTER = re.compile(
@@ -82,9 +88,9 @@ def exempt(root: str, then: dict[str, str]) -> tuple[set[str], list[str]]:
     return {now for now, name in then.items() if name in older}, wrong
 
 
-def files_of(root: str) -> list[str]:
+def files_of(root: str, *suffixes: str) -> list[str]:
     listed = git(root, "ls-files", "--cached", "--others", "--exclude-standard",
-                 "*.h", "*.cc", "*.py").splitlines()
+                 *(f"*{suffix}" for suffix in suffixes)).splitlines()
     return [name for name in sorted(set(listed)) if not KEPT.match(name)
             and os.path.isfile(os.path.join(root, name))]
 
@@ -206,8 +212,8 @@ def flake8(root: str, names: list[str]) -> Iterator[str]:
 
 def typed(root: str, release: str) -> list[str]:
     older = renamed(root, release)
-    return [name for name in files_of(root) if name not in older
-            and name.startswith("src/") and name.endswith(".py")]
+    return [name for name in files_of(root, ".py")
+            if name not in older and name.startswith("src/")]
 
 
 def mypy(root: str, build: str, names: list[str]) -> list[str]:
@@ -220,6 +226,32 @@ def mypy(root: str, build: str, names: list[str]) -> list[str]:
     if done.returncode == 0:
         return []
     return done.stdout.splitlines() or [f"mypy failed: {done.stderr[-500:]}"]
+
+
+def complaints(root: str, names: list[str], *command: str) -> list[str]:
+    if not names:
+        return []
+    done = subprocess.run([*command, *names], cwd=root, capture_output=True,
+                          text=True, check=False)
+    if done.returncode == 0:
+        return []
+    return (done.stdout + done.stderr).splitlines() or [f"{command[0]} failed"]
+
+
+def quick_checks(root: str, names: list[str]) -> Iterator[str]:
+    """Formatting and ShellCheck. They take seconds for all files, so they need
+    no cache and ignore --since."""
+    cpp, javascript, shell = ([name for name in names if name.endswith(kind)]
+                              for kind in (CPP, JAVASCRIPT, (".sh",)))
+    advice = "not formatted; run ./dev format"
+    lines = complaints(root, cpp, CLANG_FORMAT, "--dry-run", "--Werror")
+    paths = {path for path, _, _ in FINDING.findall("\n".join(lines))}
+    yield from [f"{path}: {advice}" for path in sorted(paths)] or lines
+    for line in complaints(root, javascript, PRETTIER, "--list-different"):
+        yield f"{line}: {advice}" if line in javascript else line
+    # SC1091 only says that a sourced file, such as the system's, was not read.
+    yield from complaints(root, shell, "shellcheck", "--format=gcc",
+                          "--exclude=SC1091")
 
 
 def room_of(name: str) -> str:
@@ -273,14 +305,20 @@ def main() -> int:
     os.makedirs(os.path.join(build, "lint"), exist_ok=True)
     try:
         older, wrong = exempt(ROOT, renamed(ROOT, RELEASE))
+        before_lint = renamed(ROOT, FIRST_LINT)
         wrong += mypy(ROOT, build, typed(ROOT, UNTYPED_RELEASE))
     except subprocess.CalledProcessError:
-        print(f"SKIPPED: git has no history here back to {RELEASE}; "
-              "in a shallow clone, run: git fetch --unshallow")
-        return 0
+        sys.exit(f"lint: the history back to {RELEASE} tells which files are "
+                 "exempt, and git does not have it here. In a shallow clone, "
+                 "run: git fetch --unshallow")
+    older.update(name for name in before_lint if name.endswith(".sh"))
+    names = options.files or [
+        name for name in files_of(ROOT, *CPP, *JAVASCRIPT, ".py", ".sh")
+        if name not in older]
+    wrong += quick_checks(ROOT, names)
     passed = Passed(ROOT, build)
-    names = options.files or [name for name in files_of(ROOT)
-                              if name not in older and not passed.has(name)]
+    names = [name for name in names if name.endswith((*CPP, ".py"))
+             and (options.files or not passed.has(name))]
     if options.since:
         names = changed_since(ROOT, options.since, names)
     findings = wrong + list(lint(ROOT, build, names))

@@ -2,15 +2,18 @@
 
 Usage: tally.py [--left-out N] {REPORT CTEST_EXIT_STATUS}...
 
-Lists the slowest tests, what was skipped (a skipped test has proved nothing)
-and what failed, then prints, as its last line, `N passed, N failed`, with `, N skipped`
-if any were. Exit status 0 only if something passed and nothing failed. A test
-that could not be run at all counts as failed.
+Lists the slowest tests, the known defects, what was skipped (a skipped test has
+proved nothing) and what failed, then prints, as its last line,
+`N passed, N failed`, with `, N skipped` if any were. Exit status 0 only if
+something passed and nothing failed. A test that could not be run at all counts
+as failed.
 """
 
 import argparse
+import re
 import sys
 import xml.etree.ElementTree as ElementTree
+from pathlib import Path
 
 
 def tally(report_xml):
@@ -50,20 +53,48 @@ def failure_output(report_xml: str) -> list[str]:
         if case.get("status") == "fail"]
 
 
+def known_defects(report_xml: str) -> list[str]:
+    """From tests/known_defect.h, and the simulator's plans that still fail."""
+    found = []
+    for case in ElementTree.fromstring(report_xml).iter("testcase"):
+        name, output = case.get("name", ""), case.findtext("system-out", "")
+        found += [f"{name} ({condition})" for condition in
+                  re.findall(r"^KNOWN DEFECT: (.*)", output, re.M)]
+        if case.get("status") == "run":
+            found += re.findall(r"^sim: known defect: (.*)", name)
+    return found
+
+
+def todo_tests(folder: Path) -> list[str]:
+    """Node.js's tests with the option `todo`. They are read from the source,
+    because one test of ctest runs many of them and hides their output."""
+    found = []
+    for path in sorted(folder.glob("*.mjs")):
+        text = path.read_text("utf-8")
+        options = r"\{[^{}]*\btodo\b"
+        marks = [options, *re.findall(rf"const (\w+) = {options}", text)]
+        tests = re.findall(r"\b(?:test|it)(\.todo)?\(\s*([\"'`])(.*?)\2"
+                           rf"(,\s*(?:{'|'.join(marks)})\b)?", text)
+        found += [f"{name} (todo in {path.name})"
+                  for suffix, _, name, mark in tests if suffix or mark]
+    return found
+
+
 def read(report, ctest_status):
-    """Returns (passed, failed, skipped, durations, the output of failed tests)
-    of one run of ctest."""
+    """Returns (passed, failed, skipped, durations, the output of failed tests,
+    known defects) of one run of ctest."""
     try:
         with open(report, encoding="utf-8", errors="replace") as file:
             xml = file.read()
         passed, failed, skipped = tally(xml)
     except (OSError, ElementTree.ParseError) as error:
         print(f"no report of the tests: {error}")
-        return [], [("ctest", "no report")], [], [], []
+        return [], [("ctest", "no report")], [], [], [], []
     # ctest can fail for reasons that no single test shows.
     if int(ctest_status) != 0 and not failed:
         failed.append(("ctest", f"exit status {ctest_status}"))
-    return passed, failed, skipped, durations(xml), failure_output(xml)
+    return (passed, failed, skipped, durations(xml), failure_output(xml),
+            known_defects(xml))
 
 
 def main():
@@ -72,7 +103,7 @@ def main():
     parser.add_argument("runs", nargs="+")
     options = parser.parse_args()
     runs = map(read, options.runs[::2], options.runs[1::2])
-    passed, failed, skipped, times, outputs = (
+    passed, failed, skipped, times, outputs, defects = (
         sum(part, []) for part in zip(*runs))
     if not passed and not failed:
         failed.append(("ctest", "no test was run"))
@@ -82,6 +113,8 @@ def main():
     if options.left_out:
         print(f"{options.left_out} tests were left out; "
               "./dev test --full runs them")
+    for defect in sorted({*defects, *todo_tests(Path(__file__).parent / "js")}):
+        print(f"KNOWN DEFECT: {defect}")
     for name, why in skipped:
         print(f"SKIPPED: {name} ({why})")
     for output in outputs[:5]:

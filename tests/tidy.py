@@ -3,18 +3,24 @@
 
 Checks what a compiler does not: that includes follow the layers
 (crdt <- replica <- net <- src), that crdt/ and replica/ call nothing that
-differs between two runs, that files and functions stay short, that no file is
-dead, that no path of somebody's machine got in, and that the top level holds
-what docs/ARCHITECTURE.md says it holds. Prints `file:line: what is wrong` and
-exits with 1 if anything is. tests/house_test.py proves that each rule bites.
+differs between two runs, that classes, files and functions stay short, that no
+file is dead, that no path of somebody's machine got in, and that the top level
+holds what docs/ARCHITECTURE.md says it holds. Prints `file:line: what is wrong`
+and exits with 1 if anything is. tests/house_test.py proves that each rule
+bites.
 """
 
+import argparse
 import ast
 import fnmatch
 import os
 import re
 import subprocess
 import sys
+
+import class_sizes
+import cpp_text
+from cpp_text import code_only, line_of
 
 FILE_LINES_MAX = 600
 FUNCTION_LINES_MAX = 70
@@ -25,8 +31,12 @@ TOP_LEVEL = {
     "CMakeLists.txt", "CMakePresets.json", "crdt", "replica", "net", "src",
     "tests", "fuzz", "docs", "README.md", "LICENSE", "dev", ".ci",
 }
-FOLDERS = ("crdt", "replica", "net", "src", "tests", "fuzz")
+PRODUCT = ("crdt", "replica", "net", "src")
+FOLDERS = (*PRODUCT, "tests", "fuzz")
 EDGE_CORE_SOURCES = "src/edge/core/sources.cmake"
+EDGE_CORE_FOLDERS = ("replica", "net", "src/client", "src/c")
+RUNNERS = ("dev", ".ci/run")
+BENCHMARKS = "docs/benchmarks.md"
 
 # Which of our folders each folder may include.
 ARROWS = {
@@ -68,23 +78,31 @@ THIRD_PARTY = {
     "crdt": ("absl/",),
     "replica": ("absl/", "re2/", "xxhash.h"),
 }
-ROCKSDB_FILES = re.compile(
-    r"(replica/store/(rocks_\w+|data_directory)|"
-    r"tests/sim/disks/fault_(file_system|file_handles|disk)|"
-    r"tests/bench/edge_table|"
-    r"tests/replica/(table_ingest|rocks_(memtable|large_data)_test))\.(h|cc)$")
 # The pairs that are the disk itself (dovetail_replica_rocks): they may use
 # the operating system's files and lock.
-DISK_FILES = re.compile(
-    r"replica/store/(rocks_\w+|data_directory)\.(h|cc)$")
+DISK_FILES = ("replica/store/rocks_*", "replica/store/data_directory.*")
+ROCKSDB_FILES = (
+    *DISK_FILES, "tests/sim/disks/fault_file_system.*",
+    "tests/sim/disks/fault_file_handles.*", "tests/sim/disks/fault_disk.*",
+    "tests/bench/edge_table.*", "tests/replica/table_ingest.*",
+    "tests/replica/rocks_memtable_test.cc",
+    "tests/replica/rocks_large_data_test.cc")
 DISK_HEADERS = {"fcntl.h", "unistd.h", "sys/file.h", "sys/stat.h"}
 C_HEADERS = {"assert.h", "stddef.h", "stdint.h", "string.h", "limits.h"}
 
 # Like the two lower layers, it gets time, randomness and I/O from its host.
-EDGE_CORE = "src/edge/core/"
-OUTSIDE_EDGE_CORE = re.compile(
-    r"net/io/(?!endpoint\.h)|replica/store/rocks_|src/edge/(?!core/|edge\.h)|"
-    r"src/client/socket_")
+EDGE_CORE = "src/edge/core"
+OUTSIDE_EDGE_CORE = ("net/io", "replica/store/rocks_*", "src/edge",
+                     "src/client/connection/socket_*")
+OPEN_TO_EDGE_CORE = (EDGE_CORE, "net/io/endpoint.h", "src/edge/edge.h")
+
+# Every path that a rule names. After a move, a stale one would silently turn
+# its rule off.
+RULE_PATHS = {
+    *GROUPED, *TOP_LEVEL, *FOLDERS, EDGE_CORE_SOURCES, *EDGE_CORE_FOLDERS,
+    *RUNNERS, BENCHMARKS, *ARROWS, *ROOMS, *THIRD_PARTY, *ROCKSDB_FILES,
+    *OUTSIDE_EDGE_CORE, *OPEN_TO_EDGE_CORE,
+}.union(*ARROWS.values(), *ROOMS.values())
 
 # What makes two runs differ, or waits. The key is how the finding names it.
 BANNED = {
@@ -164,26 +182,15 @@ def folder_of(path):
     return path.split("/", 1)[0] if "/" in path else ""
 
 
-def blank(match):
-    """The same number of lines and columns, with nothing in them."""
-    return re.sub(r"[^\n]", " ", match.group(0))
+def within(path, *patterns):
+    """Whether a pattern matches `path` or a folder above it."""
+    return any(path.startswith(pattern + "/") or
+               fnmatch.fnmatchcase(path, pattern) for pattern in patterns)
 
 
-CODE_NOISE = re.compile(
-    r'R"(?P<tag>\w*)\(.*?\)(?P=tag)"'      # raw strings
-    r'|"(?:\\.|[^"\\\n])*"'                # strings
-    r"|(?<![0-9a-fA-F])'(?:\\.|[^'\\\n])+'"  # characters, not 1'000
-    r"|//[^\n]*|/\*.*?\*/",                # comments
-    re.DOTALL)
-
-
-def code_only(text):
-    """`text` with comments and literals blanked out."""
-    return CODE_NOISE.sub(blank, text)
-
-
-def line_of(text, offset):
-    return text.count("\n", 0, offset) + 1
+def product_sources(tree):
+    return {path: tree.text(path) for path in tree.matching(".cc")
+            if folder_of(path) in PRODUCT}
 
 
 # --- Rules: each yields (path, line, what is wrong) -------------------------
@@ -205,9 +212,10 @@ def check_includes(tree):
                 room, other = os.path.dirname(path), os.path.dirname(target)
                 if folder_of(target) not in ARROWS[folder]:
                     yield path, line, f"{folder}/ must not include {target}"
-                elif (path.startswith(EDGE_CORE) and
-                      OUTSIDE_EDGE_CORE.match(target)):
-                    yield path, line, f"{EDGE_CORE} must not include {target}"
+                elif (within(path, EDGE_CORE) and
+                      within(target, *OUTSIDE_EDGE_CORE) and
+                      not within(target, *OPEN_TO_EDGE_CORE)):
+                    yield path, line, f"{EDGE_CORE}/ must not include {target}"
                 elif room in ROOMS and other in ROOMS and not (
                         other == room or other in ROOMS[room] or
                         os.path.dirname(other) != os.path.dirname(room)):
@@ -218,10 +226,10 @@ def check_includes(tree):
 
 def check_foreign_include(path, line, folder, target):
     if target.startswith("rocksdb/"):
-        allowed = bool(ROCKSDB_FILES.match(path))
+        allowed = within(path, *ROCKSDB_FILES)
     elif folder in THIRD_PARTY:
         standard = ("." not in target or target in C_HEADERS or
-                    (target in DISK_HEADERS and bool(DISK_FILES.match(path))))
+                    (target in DISK_HEADERS and within(path, *DISK_FILES)))
         allowed = standard or target.startswith(THIRD_PARTY[folder])
     else:
         allowed = True
@@ -255,12 +263,12 @@ def check_imports(tree):
 
 def check_banned(tree):
     for path in tree.matching(".h", ".cc"):
-        is_core = path.startswith(EDGE_CORE)
+        is_core = within(path, EDGE_CORE)
         if folder_of(path) not in ("crdt", "replica") and not is_core:
             continue
         code = code_only(tree.text(path))
         for name, pattern in BANNED.items():
-            if name == "a thread or lock" and DISK_FILES.match(path):
+            if name == "a thread or lock" and within(path, *DISK_FILES):
                 continue
             for match in re.finditer(pattern, code):
                 found = match.group(0).strip(" (")
@@ -305,16 +313,19 @@ def hash_table_names(code):
 
 
 def check_lengths(tree):
+    product = product_sources(tree)
     for path in tree.files:
         if not path.endswith((".h", ".cc", ".py", ".sh", ".capnp", "dev")):
             continue
         text = tree.text(path)
         count = text.count("\n")
-        if count > FILE_LINES_MAX:
+        # The methods of a file's only class are limited by check_classes.
+        methods = class_sizes.lines_of_only_class(product.get(path, ""))
+        if count - methods > FILE_LINES_MAX:
             yield path, count, f"{count} lines; at most {FILE_LINES_MAX}"
         functions = []
         if path.endswith((".h", ".cc")):
-            functions = cpp_functions(text)
+            functions = [(it.first, it.last) for it in cpp_text.functions(text)]
         elif path.endswith(".py"):
             functions = python_functions(text)
         for first, last in functions:
@@ -323,46 +334,38 @@ def check_lengths(tree):
                                     f"at most {FUNCTION_LINES_MAX}")
 
 
-# What a head starts with (after labels and template parameters) when its brace
-# opens a scope in which functions may stand.
-SCOPE = re.compile(r"\s*((public|private|protected)\s*:\s*|inline\s+|"
-                   r"template\s*<[^{;]*?>\s*(?=[a-z]))*"
-                   r"(namespace|class|struct|union|enum|extern)\b")
-
-
-def cpp_functions(text):
-    """Yields (first line, last line) of each outermost function body.
-
-    By brace matching: a `{` opens a function if what stands before it, back to
-    the last `;`, `{` or `}`, has a parameter list and is no class or namespace.
-    """
-    code = code_only(text)
-    code = re.sub(r"^[ \t]*#(?:[^\n\\]|\\.|\\\n)*", blank, code, flags=re.M)
-    head_start = 0
-    stack = []   # per open brace: where its head starts, its line or 0
-    inside = 0   # how many of them are functions
-    for match in re.finditer(r"[{};]", code):
-        char, at = match.group(0), match.start()
-        if char == "{":
-            head = code[head_start:at]
-            opens = inside == 0 and ")" in head and not SCOPE.match(head)
-            stack.append((head_start, line_of(code, at) if opens else 0))
-            inside += opens
-        elif char == "}" and stack:
-            head, first = stack.pop()
-            inside -= first > 0
-            if re.match(r"\s*[,{]", code[at + 1:at + 200]):
-                head_start = head  # it was a member's initializer: a_{1}, b_{2}
-                continue
-            if first:
-                yield first, line_of(code, at)
-        head_start = at + 1
-
-
 def python_functions(text):
     for node in ast.walk(ast.parse(text)):
         if isinstance(node, (ast.FunctionDef, ast.AsyncFunctionDef)):
             yield node.lineno, node.end_lineno
+
+
+def check_classes(tree):
+    record = class_sizes.RECORD
+    return class_sizes.check(product_sources(tree),
+                             tree.text(record) if record in tree.files else "")
+
+
+def check_expected_failures(tree):
+    """These accept any failure of a test, even one in its setup."""
+    excuse = re.compile(r"\b(?:should_fail|may_fail|expected_failures)(?=\()"
+                        r"|\bWILL_FAIL\b|@(?:unittest\.)?expectedFailure\b")
+    for path in tree.matching(".h", ".cc", ".py", ".cmake", "CMakeLists.txt"):
+        text = tree.text(path)
+        if not excuse.search(text):
+            continue
+        for match in excuse.finditer(code_only(text)):
+            yield (path, line_of(text, match.start()),
+                   f"{match[0]} excuses any failure; see tests/known_defect.h")
+
+
+def check_rule_paths(tree):
+    this = "tests/tidy.py"
+    if this not in tree.files:  # a tree of a few planted files
+        return
+    for pattern in RULE_PATHS:
+        if not any(within(path, pattern) for path in tree.files):
+            yield this, 1, f"a rule names {pattern}, which matches no file"
 
 
 def check_guards(tree):
@@ -376,7 +379,7 @@ def check_dead(tree):
     cmake = {os.path.dirname(f): tree.text(f) for f in tree.files
              if os.path.basename(f) == "CMakeLists.txt"}
     if EDGE_CORE_SOURCES in tree.files:
-        for folder in ("replica", "net", "src/client", "src/c"):
+        for folder in EDGE_CORE_FOLDERS & cmake.keys():
             cmake[folder] += tree.text(EDGE_CORE_SOURCES)
     included = set(re.findall(r"-include\$\{\w+\}/([\w/.]+)", cmake.get("", "")))
     for path in tree.matching(".h", ".cc"):
@@ -384,7 +387,7 @@ def check_dead(tree):
                      if m.group(2) != path}
     scripts = "\n".join(
         [tree.text(f) for f in tree.files
-         if f.endswith((".py", ".sh", ".cmake")) or f in ("dev", ".ci/run")]
+         if f.endswith((".py", ".sh", ".cmake")) or f in RUNNERS]
         + list(cmake.values()))
     docs = "\n".join(tree.text(f) for f in tree.matching(".md"))
     for path in tree.files:
@@ -468,16 +471,15 @@ FIGURE = re.compile(r"\b\d+(?:[,.]\d+)*")
 
 def check_figures(tree):
     """Each number under "Figures" in the README has been measured."""
-    source = "docs/benchmarks.md"
-    if source not in tree.files:
+    if BENCHMARKS not in tree.files:
         return
-    measured = set(FIGURE.findall(tree.text(source)))
+    measured = set(FIGURE.findall(tree.text(BENCHMARKS)))
     text = tree.text("README.md")
     section = re.search(r"^## Figures$.*?(?=^## |\Z)", text, re.M | re.S)
     for match in FIGURE.finditer(text, *section.span()):
         if match[0] not in measured:
             yield ("README.md", line_of(text, match.start()),
-                   f"the figure {match[0]} is not in {source}")
+                   f"the figure {match[0]} is not in {BENCHMARKS}")
 
 
 def check_grouping(tree):
@@ -502,8 +504,9 @@ def check_places(tree):
 
 
 RULES = (check_includes, check_imports, check_banned, check_lengths,
-         check_guards, check_dead, check_links, check_anchors, check_figures,
-         check_grouping, check_places)
+         check_classes, check_expected_failures, check_rule_paths, check_guards,
+         check_dead, check_links, check_anchors, check_figures, check_grouping,
+         check_places)
 
 
 def findings(root):
@@ -513,7 +516,15 @@ def findings(root):
 
 def main():
     here = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
-    root = sys.argv[1] if len(sys.argv) > 1 else here
+    parser = argparse.ArgumentParser()
+    parser.add_argument("root", nargs="?", default=here)
+    parser.add_argument("--large-classes", action="store_true",
+                        help=f"print a new {class_sizes.RECORD}")
+    options = parser.parse_args()
+    root = options.root
+    if options.large_classes:
+        print(class_sizes.record(product_sources(Tree(root))), end="")
+        return 0
     found = findings(root)
     for path, line, what in found:
         print(f"{path}:{line}: {what}")

@@ -2,10 +2,11 @@ import js from "@eslint/js";
 import typescript from "typescript-eslint";
 
 // Of JavaScript files; TypeScript checks its own.
-const GLOBALS =
-  `AbortController AbortSignal caches console crypto document fetch
-  IDBDatabase IDBKeyRange indexedDB navigator performance Response self setTimeout
-  clearTimeout TextEncoder URL URLSearchParams WebSocket`.split(/\s+/);
+const globals = (names) => ({
+  globals: Object.fromEntries(
+    names.split(/\s+/).map((name) => [name, "readonly"]),
+  ),
+});
 
 export default [
   js.configs.recommended,
@@ -18,9 +19,25 @@ export default [
     languageOptions: { parserOptions: { projectService: true } },
   },
   {
-    languageOptions: {
-      globals: Object.fromEntries(GLOBALS.map((name) => [name, "readonly"])),
+    languageOptions: globals(`AbortController AbortSignal caches clearTimeout
+      console crypto document fetch IDBDatabase IDBKeyRange indexedDB navigator
+      performance Response self setTimeout TextEncoder URL URLSearchParams
+      WebSocket`),
+  },
+  { files: ["tests/redis/*.js"], languageOptions: globals("process require") },
+  { rules: { eqeqeq: "error" } },
+  {
+    files: ["src/console/page/*.js"],
+    languageOptions: globals(`addEventListener getComputedStyle history location
+      matchMedia sessionStorage TextDecoder window`),
+    rules: {
+      // The console shows users' data, which must never be parsed as HTML.
+      "no-restricted-properties": [
+        "error",
+        { property: "innerHTML" },
+        { property: "outerHTML" },
+        { property: "insertAdjacentHTML" },
+      ],
     },
   },
-  { rules: { eqeqeq: "error" } },
 ];

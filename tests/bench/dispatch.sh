@@ -1,6 +1,7 @@
 # shellcheck shell=bash
 # Builds and starts the benchmark that the arguments of `./dev bench` select.
 # ./dev sources this file, and provides its functions and package lists.
+# shellcheck disable=SC2154  # ./dev assigns those variables
 
 run_benchmark() {
   need "${packages_build[@]}"

@@ -1,5 +1,6 @@
 #!/bin/sh
 # All that this application needs of its cluster. Run it in this folder.
+# shellcheck disable=SC2016  # the cluster expands $sub and $*, not the shell
 set -e
 
 # Owners can do anything with their lists. Members read them, and change the
