@@ -81,7 +81,9 @@ test("a write shows at once, and resolves when it is on disk", async (t) => {
     const opening = indexedDB.open(name);
     await new Promise((opened) => (opening.onsuccess = opened));
     // No other transaction commits while this one has a request under way.
-    const log = opening.result.transaction("log", "readwrite").objectStore("log");
+    const log = opening.result
+      .transaction("log", "readwrite")
+      .objectStore("log");
     let blocks = true;
     const block = () => blocks && (log.count().onsuccess = block);
     block();

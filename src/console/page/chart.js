@@ -1,12 +1,12 @@
 // A time series of the last minutes, collected while the page is open.
 
-import {element, show} from "./dom.js";
+import { element, show } from "./dom.js";
 
 const HISTORY_MS = 300000;
-const SAMPLE_MS = 10000;  // the nodes report averages over this time
-const GAP_MS = 30000;  // a longer pause breaks the line
+const SAMPLE_MS = 10000; // the nodes report averages over this time
+const GAP_MS = 30000; // a longer pause breaks the line
 
-const {Dygraph} = window;  // an optional build dependency
+const { Dygraph } = window; // an optional build dependency
 // Its legend has inline styles, which the content security policy forbids.
 if (Dygraph) Dygraph.PLUGINS = [Dygraph.Plugins.Axes, Dygraph.Plugins.Grid];
 
@@ -23,15 +23,30 @@ export class Chart {
     this.plot = element("div.plot");
     this.plot.ariaHidden = "true";
     this.plot.hidden = !Dygraph;
-    parent.append(element("section.card",
-      element("div.heading", element("h2", title), this.legend), this.plot));
-    matchMedia("(prefers-color-scheme: dark)").addEventListener("change",
-      () => this.graph && this.draw(Date.now()));
+    parent.append(
+      element(
+        "section.card",
+        element("div.heading", element("h2", title), this.legend),
+        this.plot,
+      ),
+    );
+    matchMedia("(prefers-color-scheme: dark)").addEventListener(
+      "change",
+      () => this.graph && this.draw(Date.now()),
+    );
   }
 
   add(values) {
-    show(this.legend, this.series.map(([label, tone], i) => element("span",
-      `${label} `, element(`b.toned.${tone}`, this.format(values[i])))));
+    show(
+      this.legend,
+      this.series.map(([label, tone], i) =>
+        element(
+          "span",
+          `${label} `,
+          element(`b.toned.${tone}`, this.format(values[i])),
+        ),
+      ),
+    );
     const now = Date.now();
     this.points = this.points.filter(([time]) => now - time < HISTORY_MS);
     if (this.points.length === 0)
@@ -59,14 +74,17 @@ export class Chart {
       highlightCircleSize: 0,
       interactionModel: {},
       axes: {
-        x: {drawGrid: false, pixelsPerLabel: 80},
-        y: {axisLabelFormatter: this.format, axisLabelWidth: 44,
-          pixelsPerLabel: 22},
+        x: { drawGrid: false, pixelsPerLabel: 80 },
+        y: {
+          axisLabelFormatter: this.format,
+          axisLabelWidth: 44,
+          pixelsPerLabel: 22,
+        },
       },
     };
     if (this.graph) {
       this.graph.resize();
-      this.graph.updateOptions({...options, file: this.points});
+      this.graph.updateOptions({ ...options, file: this.points });
     } else {
       this.graph = new Dygraph(this.plot, this.points, options);
     }

@@ -18,17 +18,28 @@ export function element(name, ...children) {
 export const note = (...children) => element("p.muted", children);
 
 // A message of the server, which quotes commands in backticks.
-export const message = (text) => text.split(/`([^`]+)`/)
-  .map((part, i) => i % 2 ? element("code", part) : part);
+export const message = (text) =>
+  text
+    .split(/`([^`]+)`/)
+    .map((part, i) => (i % 2 ? element("code", part) : part));
 
 export const link = (href, ...children) =>
-  Object.assign(element("a", children), {href});
+  Object.assign(element("a", children), { href });
 
 export function table(headings, rows) {
   const row = (tag, cells) =>
-    element("tr", cells.map((cell) => element(tag, cell)));
-  return element("table", element("thead", row("th", headings)),
-    element("tbody", rows.map((cells) => row("td", cells))));
+    element(
+      "tr",
+      cells.map((cell) => element(tag, cell)),
+    );
+  return element(
+    "table",
+    element("thead", row("th", headings)),
+    element(
+      "tbody",
+      rows.map((cells) => row("td", cells)),
+    ),
+  );
 }
 
 // Replaces only what differs, so a refresh keeps the focus, the selection, and
@@ -54,12 +65,19 @@ export function show(parent, ...children) {
 
 // A key or value. Characters that are invisible, or that reorder the text
 // around them, are shown by their code points.
-export function userText({text, binary, omitted}) {
+export function userText({ text, binary, omitted }) {
   const parts = text.split(/((?![\n\t\u200d])[\p{Cc}\p{Cf}])/u);
-  const codePoint = (character) => element("span.tag", "U+" +
-    character.codePointAt(0).toString(16).toUpperCase().padStart(4, "0"));
+  const codePoint = (character) =>
+    element(
+      "span.tag",
+      "U+" +
+        character.codePointAt(0).toString(16).toUpperCase().padStart(4, "0"),
+    );
   return [
-    element("bdi", parts.map((part, i) => i % 2 ? codePoint(part) : part)),
+    element(
+      "bdi",
+      parts.map((part, i) => (i % 2 ? codePoint(part) : part)),
+    ),
     text.trim() === "" && element("span.tag", text ? "whitespace" : "empty"),
     binary && element("span.tag", "binary"),
     omitted > 0 && element("span.tag", `${omitted} more bytes`),

@@ -1,7 +1,7 @@
 // The form for queries over json documents; ../queries.h has its parameters.
 
-import {fromHex, toHex} from "./api.js";
-import {byId, element, show} from "./dom.js";
+import { fromHex, toHex } from "./api.js";
+import { byId, element, show } from "./dom.js";
 
 const COMPARISONS = ["==", "!=", "<", "<=", ">", ">=", "contains"];
 const textOf = (hex = "") => fromHex(hex).text;
@@ -23,19 +23,29 @@ function control(tag, label, value, ...children) {
   return it;
 }
 
-const predicateRow = (place, i) => element("div",
-  control("input", "Field, e.g. /status", textOf(place[`field${i}`])),
-  control("select", "Comparison", textOf(place[`op${i}`]) || "==",
-    COMPARISONS.map((it) => element("option", it))),
-  control("input", "Value", textOf(place[`value${i}`])));
+const predicateRow = (place, i) =>
+  element(
+    "div",
+    control("input", "Field, e.g. /status", textOf(place[`field${i}`])),
+    control(
+      "select",
+      "Comparison",
+      textOf(place[`op${i}`]) || "==",
+      COMPARISONS.map((it) => element("option", it)),
+    ),
+    control("input", "Value", textOf(place[`value${i}`])),
+  );
 
 function parametersOf(form) {
-  const {order, descending, scan} = form.elements;
-  const parameters = {find: 1, order: toHex(order.value.trim()) || undefined,
+  const { order, descending, scan } = form.elements;
+  const parameters = {
+    find: 1,
+    order: toHex(order.value.trim()) || undefined,
     descending: descending.checked ? 1 : undefined,
-    scan: scan.checked ? 1 : undefined};
+    scan: scan.checked ? 1 : undefined,
+  };
   [...byId("predicates").children]
-    .map((row) => [...row.children].map(({value}) => value))
+    .map((row) => [...row.children].map(({ value }) => value))
     .filter(([field]) => field.trim())
     .forEach(([field, op, value], i) => {
       parameters[`field${i}`] = toHex(field.trim());
@@ -53,13 +63,17 @@ export function showQueryForm(place, go) {
   section.open = Boolean(place.find);
   let count = 0;
   while (`field${count}` in place) ++count;
-  show(byId("predicates"), Array.from({length: Math.max(2, count + 1)},
-    (_, i) => predicateRow(place, i)));
+  show(
+    byId("predicates"),
+    Array.from({ length: Math.max(2, count + 1) }, (_, i) =>
+      predicateRow(place, i),
+    ),
+  );
   form.elements.order.value = textOf(place.order);
   form.elements.descending.checked = Boolean(place.descending);
   form.elements.scan.checked = Boolean(place.scan);
   form.onsubmit = (event) => {
     event.preventDefault();
-    go({bucket: place.bucket, prefix: place.prefix, ...parametersOf(form)});
+    go({ bucket: place.bucket, prefix: place.prefix, ...parametersOf(form) });
   };
 }

@@ -1,7 +1,9 @@
 // Numbers for people. An unknown one is a dash.
 
-const compact = new Intl.NumberFormat(
-  "en", {notation: "compact", maximumSignificantDigits: 3});
+const compact = new Intl.NumberFormat("en", {
+  notation: "compact",
+  maximumSignificantDigits: 3,
+});
 
 // `units` are pairs of a name and a size, in ascending order.
 const scaled = (units) => (value) => {
@@ -14,12 +16,21 @@ const scaled = (units) => (value) => {
 export const number = (value) =>
   Number.isFinite(value) ? compact.format(Math.round(value * 100) / 100) : "–";
 
-export const bytes = scaled(["B", "KiB", "MiB", "GiB", "TiB", "PiB"].map(
-  (name, power) => [name, 1024 ** power]));
+export const bytes = scaled(
+  ["B", "KiB", "MiB", "GiB", "TiB", "PiB"].map((name, power) => [
+    name,
+    1024 ** power,
+  ]),
+);
 
 // Takes milliseconds.
-export const duration =
-  scaled([["ms", 1], ["s", 1e3], ["min", 6e4], ["h", 36e5], ["d", 864e5]]);
+export const duration = scaled([
+  ["ms", 1],
+  ["s", 1e3],
+  ["min", 6e4],
+  ["h", 36e5],
+  ["d", 864e5],
+]);
 
 export const ago = (then, now) =>
   now - then < 1000 ? "just now" : `${duration(now - then)} ago`;

@@ -1,37 +1,39 @@
 // Shows the view that the URL's fragment names, and keeps it up to date.
 
-import {redeemLink} from "./api.js";
-import {data} from "./data.js";
-import {byId, message, show} from "./dom.js";
-import {edges} from "./edges.js";
-import {overview} from "./overview.js";
-import {traffic} from "./traffic.js";
+import { redeemLink } from "./api.js";
+import { data } from "./data.js";
+import { byId, message, show } from "./dom.js";
+import { edges } from "./edges.js";
+import { overview } from "./overview.js";
+import { traffic } from "./traffic.js";
 
-const VIEWS = {overview, traffic, data, edges};
+const VIEWS = { overview, traffic, data, edges };
 const RETRY_MS = 5000;
 // An expensive query is repeated less often, to keep the nodes' load low.
 const PAUSE_PER_QUERY_MS = 150;
 const PAUSE_MS_MAX = 30000;
 
-let current;  // {view, place, section, updated}
+let current; // {view, place, section, updated}
 let timer;
-let generation = 0;  // a later refresh discards the answer to an earlier one
+let generation = 0; // a later refresh discards the answer to an earlier one
 
 // What is left on the screen must not be mistaken for the current state.
 function showError(error) {
   const stale = Boolean(error && current.updated);
   current.section.classList.toggle("stale", stale);
   if (error) document.title = "Dovetail";
-  show(byId("error"),
+  show(
+    byId("error"),
     error && message(`Cannot load this page: ${error.message}.`),
-    stale && ` Last updated at ${current.updated.toLocaleTimeString()}.`);
+    stale && ` Last updated at ${current.updated.toLocaleTimeString()}.`,
+  );
 }
 
 async function refresh() {
   clearTimeout(timer);
   const mine = ++generation;
   if (document.hidden) return;
-  const {view, place} = current;
+  const { view, place } = current;
   const started = performance.now();
   try {
     const answer = await view.load(place);
@@ -40,8 +42,11 @@ async function refresh() {
     view.render(answer, place);
     current.updated = new Date();
     showError(null);
-    const pause =
-      view.refreshMs(place, Math.min(backoff, PAUSE_MS_MAX), answer);
+    const pause = view.refreshMs(
+      place,
+      Math.min(backoff, PAUSE_MS_MAX),
+      answer,
+    );
     if (pause) timer = setTimeout(refresh, pause);
   } catch (error) {
     if (mine !== generation) return;
