@@ -27,9 +27,9 @@ export function parseJson(
   text: string,
   atomicPointers: string[] = [],
 ): unknown {
-  const value = /\d{16}/.test(text)
-    ? parseWithBigints(text)
-    : (JSON.parse(text) as unknown);
+  // A reviver makes parsing several times slower.
+  const reviver = /\d{16}/.test(text) ? withBigints : undefined;
+  const value: unknown = JSON.parse(text, reviver);
   for (const pointer of atomicPointers) {
     let inner = value;
     for (const step of pointer.split("/").slice(1)) {
@@ -41,22 +41,18 @@ export function parseJson(
   return value;
 }
 
-function parseWithBigints(text: string): unknown {
-  // No stored text has a lone surrogate.
-  const mark = "\ud800";
-  // It does not match strings whole, which would overflow the stack for some.
-  let isInString = false;
-  const marked = text.replace(/\\.|"|-?\d[\d.eE+-]*/g, (token) => {
-    if (token === '"') isInString = !isInString;
-    const isLarge =
-      !isInString && /^-?\d+$/.test(token) && !Number.isSafeInteger(+token);
-    return isLarge ? `"${mark}${token}"` : token;
-  });
-  return JSON.parse(marked, (_name, value: unknown) =>
-    typeof value === "string" && value.startsWith(mark)
-      ? BigInt(value.slice(1))
-      : value,
-  );
+function withBigints(
+  _name: string,
+  value: unknown,
+  context?: { source?: string },
+): unknown {
+  if (typeof value !== "number" || Math.abs(value) <= Number.MAX_SAFE_INTEGER) {
+    return value;
+  }
+  if (context?.source === undefined) {
+    throw new TypeError("this browser cannot read integers beyond 2^53");
+  }
+  return /^-?\d+$/.test(context.source) ? BigInt(context.source) : value;
 }
 
 /**
