@@ -1,17 +1,22 @@
-// Whether this node may lack writes that it has acknowledged. While it may, it
-// does not count towards the majority that makes a home sure (homes.h).
+// Tracks whether this node may have lost writes that it has acknowledged. The
+// code calls that *doubt*.
 //
-// Every process starts in doubt: a power failure may have cut off the end of
-// the log, or the disk may be an older copy. The doubt about a partition ends
-// in one of three ways.
+// Invariant: a node counts towards the majority of a sure lease (homes.h) only
+// if it still has every write that it has confirmed. Otherwise, two majorities
+// could overlap in just the node that forgot.
 //
-//  - The node has all that every other owner had when it first heard from them.
-//  - The previous process had no doubt, and stopped cleanly. A copy of the disk
-//    from that moment would say the same, so a majority must attest that they
-//    have met no later process.
-//  - The node is a new owner, and a majority of the previous owners attest that
-//    they met this process before they used the ring. Writes by a ring need
-//    such a majority to use it, so no earlier process has acknowledged any.
+// Every process starts in doubt: a power failure may have truncated the log, or
+// the disk may be an older copy. Doubt about a partition ends in three ways:
+//
+//  - Catching up. The node has applied all events that each other owner had in
+//    its first Summary, as in the recovery of Liskov and Cowling's "Viewstamped
+//    Replication Revisited" (2012).
+//  - A clean stop. The previous process had no doubt, and recorded its stop. A
+//    copy of the disk from that moment would say the same, so a majority must
+//    state, each in an Attestation, that they have met no later process.
+//  - New ownership. A majority of the previous owners attest that they met this
+//    process before they used the present ring. Writes under that ring need
+//    such a majority, so no earlier process has acknowledged any.
 #ifndef DOVETAIL_REPLICA_COMMANDS_DOUBTS_H_
 #define DOVETAIL_REPLICA_COMMANDS_DOUBTS_H_
 

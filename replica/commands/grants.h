@@ -1,12 +1,16 @@
-// What an owner has promised to homes (homes.h).
+// The grantor's side of the lease protocol (homes.h). It answers each HomeCall
+// with a HomeAnswer, as an acceptor does in Paxos.
 //
-//  - It grants a term unless it has granted a greater one, and has it on stable
-//    storage before it says so.
-//  - After each grant it grants no other node anything for the length of a
-//    lease (lease_times.h). A new process does not know when its last one did,
-//    and waits as long.
-//  - It confirms a call once it has all events that the call names.
-//  - It says in each grant whether it may have lost writes (doubts.h).
+// Invariant: the terms that an owner grants for a partition never decrease, and
+// its promises to different nodes never overlap in time.
+//
+//  - It grants a term unless it has granted a higher one, and syncs the term to
+//    disk before it answers.
+//  - Each grant is a promise to grant no other node a term for the length of a
+//    lease (lease_times.h). A restarted node does not know when it last
+//    promised, so it first waits that long.
+//  - It confirms a call once it has applied all events that the call names.
+//  - Each grant says whether the owner may have lost writes (doubts.h).
 #ifndef DOVETAIL_REPLICA_COMMANDS_GRANTS_H_
 #define DOVETAIL_REPLICA_COMMANDS_GRANTS_H_
 
