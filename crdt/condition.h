@@ -34,8 +34,7 @@ absl::Status MarkConditionFailed(absl::Status status,
                                  std::optional<uint32_t> index = std::nullopt);
 // Whether a batch had no effect because a condition did not hold.
 bool IsConditionFailed(const absl::Status& status);
-// The first such condition, counted from 0 among the batch's conditions. Nodes
-// of release 0.3.0 do not say.
+// The first such condition, counted from 0 among the batch's conditions.
 std::optional<uint32_t> FailedConditionOf(const absl::Status& status);
 
 }  // namespace dovetail::crdt

@@ -3,13 +3,14 @@
 #include <algorithm>
 
 #include "crdt/codec.h"
+#include "crdt/delta.h"
 #include "crdt/dot_codec.h"
 #include "crdt/limits.h"
 
 namespace dovetail::crdt {
 
 size_t LeavesOf(absl::string_view delta) {
-  Reader in(delta);
+  Reader in(WithoutWriteTimes(delta));
   in.ExpectVersion();
   ReadActor(in);
   in.Varint();  // its events: the first, and how many

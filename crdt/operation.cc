@@ -190,27 +190,6 @@ absl::Status ValidateTarget(const ObjectId& object,
   return absl::OkStatus();
 }
 
-bool NamesString(const ObjectId& object, const std::vector<Field>& fields) {
-  return object.type == Type::kString ||
-         std::ranges::count(fields, Type::kString, &Field::type) > 0;
-}
-
-bool NamesString(const Operation& operation) {
-  if (NamesString(operation.object, operation.fields) ||
-      operation.child.type == Type::kString) {
-    return true;
-  }
-  if (!operation.observed) return false;
-  const ObservedToken& token = *operation.observed;
-  if (token.object.type != Type::kMap)
-    return token.object.type == Type::kString;
-  const auto scope = ParsePlace(Type::kMap, token.scope.bytes());
-  return (scope.ok() && scope->leaf_type == Type::kString) ||
-         std::ranges::any_of(token.leaves, [](const auto& leaf) {
-           return LeafTypeOf(Type::kMap, leaf.first.bytes()) == Type::kString;
-         });
-}
-
 absl::Status Validate(const Operation& operation) {
   DOVETAIL_RETURN_IF_ERROR(ValidateTarget(operation.object, operation.fields));
   if (MutatorOf(operation.target_type(), operation.verb) == nullptr) {

@@ -183,10 +183,6 @@ constexpr bool NeedsEntries(Verb verb) {
   return verb == Verb::kPatch || verb == Verb::kRequireUnchanged;
 }
 
-// Whether it names a string anywhere, in its token too.
-bool NamesString(const Operation& operation);
-bool NamesString(const ObjectId& object, const std::vector<Field>& fields);
-
 // The parts that reads share with mutations.
 absl::Status ValidateTarget(const ObjectId& object,
                             const std::vector<Field>& fields);

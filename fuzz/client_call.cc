@@ -41,7 +41,7 @@ class Shop {
  public:
   Shop() : cluster_(2, 1, Options()) {
     for (const uint32_t node : {0, 1})
-      cluster_.at(node).HandleFeatures(dovetail::replica::kRedisFeatures);
+      cluster_.at(node).HandleFlags({.redis = true});
     DOVETAIL_CHECK(cluster_.Write(0, AddTo("k0", {"e0", "e1"})).ok());
     DOVETAIL_CHECK(cluster_.Write(1, Count("k0", 5)).ok());
     DOVETAIL_CHECK(cluster_.Write(1, Foreign("before")).ok());

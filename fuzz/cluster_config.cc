@@ -68,7 +68,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   CheckUsable(node);
   // Each of them may be refused.
   node.Stage(Join(dovetail::fuzz::MemberNumber(9)), {}).IgnoreError();
-  node.Commit(0, {}, /*force=*/true).IgnoreError();
+  node.Commit(0, {}, CommitRule::kForce).IgnoreError();
   node.ChangeRights({{"client/web", "b", ""}, 2}, 9, {}).IgnoreError();
   node.ChangeBucket({BucketChange::Kind::kDelete, "b", {}}, 9, {})
       .IgnoreError();

@@ -21,7 +21,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   replica::ShardOptions options;
   options.commands = &dovetail::redis::Commands();
   replica::Cluster cluster(2, 1, options);
-  cluster.at(0).HandleFeatures(dovetail::replica::kRedisFeatures);
+  cluster.at(0).HandleFlags({.redis = true});
   cluster.RunCommands(0, {}, {"redis:0", {{"sadd", "k", "a", "b"}}});
   cluster.network().push_back(
       {replica::NodeId{1}, replica::NodeId{0}, {{}, message}});

@@ -24,7 +24,7 @@ using namespace replica;
 
 // They make "k0" a wide counter.
 void AddFoldedWriters(Cluster& cluster) {
-  cluster.Enable({Feature::kFolds, Feature::kWideCounters});
+  cluster.Complete();
   for (uint64_t i = 1; i <= 3; ++i) {
     crdt::SessionWriter writer(crdt::MakeActorId(crdt::ActorKind::kSession, i));
     cluster.DeliverAll();

@@ -211,10 +211,10 @@ void WriteConfigs(const Folder& folder) {
   };
   ClusterConfig founded = node.config();
   founded.origin = {{1, 2}, FirstRingDigest(founded), 3, {7}};
-  EnableFeatures(founded, kDefaultFeatures);
+  founded.complete = true;
   Write(folder / "origin", EncodeClusterConfig(founded));
   after("staged", node.Stage(Replace(NodeId{4}, MemberNumber(5)), {}));
-  after("committed", node.Commit(0, {}, /*force=*/true));
+  after("committed", node.Commit(0, {}, CommitRule::kWithoutVote));
   after("bucket",
         node.ChangeBucket({{}, "b", {{BucketProperty::kTtl, 1000}}}, 5, {}));
   node.PauseTransfers(true, 6, {});
@@ -247,7 +247,6 @@ void WriteFollowsOfVersion2(const Folder& folder) {
   crdt::EventSet events;
   events.Insert({writer, 1});
   FollowAsk ask;
-  ask.version = FollowVersion::k2;
   ask.subscriptions = {{"b", "k"}};
   ask.parts = {{{}, 0, events, events, events, events}};
   ask.writers = {writer};
@@ -260,7 +259,6 @@ void WriteFollowsOfVersion2(const Folder& folder) {
   Write(folder / "ask_2_with_total", '\0' + ask.Encode());
 
   FollowAnswer answer;
-  answer.version = FollowVersion::k2;
   answer.journal = answer.position = 1;
   events.Insert(FoldOf(crdt::ActorId{1}, 1));
   answer.parts.emplace_back().applied = events;

@@ -32,7 +32,7 @@ replica::ShardOptions Options() {
 class LoneNode final : public Backend {
  public:
   LoneNode() {
-    cluster_.at(0).HandleFeatures(dovetail::replica::kRedisFeatures);
+    cluster_.at(0).HandleFlags({.redis = true});
     cluster_.Advance(absl::Seconds(1));
   }
   // Whether there was anything to do.
@@ -73,9 +73,7 @@ class LoneNode final : public Backend {
   }
   absl::Status Admit(net::Usage /*usage*/) override { return absl::OkStatus(); }
   net::Gate& gate() override { return gate_; }
-  replica::FeatureSet features() const override {
-    return replica::FeatureSet::All();
-  }
+  absl::Status CheckEnabled() const override { return absl::OkStatus(); }
   absl::Status LogIn(const std::string& /*user*/,
                      const std::string& /*password*/) override {
     return absl::OkStatus();

@@ -60,12 +60,12 @@ struct Hello {
   std::string server;                    // name and version
   replica::NodeId node{};
   std::string node_name;
-  uint32_t partitions = 0;  // Q; 0: an older node
+  uint32_t partitions = 0;  // Q
   uint64_t epoch = 0;       // of the ring it goes by
   uint64_t time_ms = 0;     // by the clocks of most nodes; 0: it does not know
   std::optional<EdgeInfo> edge = std::nullopt;  // if asked for
-  uint64_t own_time_ms = 0;   // by its own clock; 0: an older node
-  bool orders_writes = true;  // of one call to one key; false: an older node
+  uint64_t own_time_ms = 0;                     // by its own clock
+  bool orders_writes = true;  // of one call to one key; false in 0.4.0
   // ClusterOrigin::History. Empty until the first members have met.
   replica::OriginIds origin = {};
 };
@@ -153,12 +153,11 @@ struct ClusterView {
   std::vector<std::string> plain_clients;
   // ClusterConfig::redis. Not in `config`, which clients of all releases read.
   bool redis = false;
-  // Names from replica/features.h: the cluster-wide features that are enabled,
-  // and those that FinishUpgrade would add. Only for callers who may inspect.
+  // The features that are enabled, and those that will be. Only for callers who
+  // may inspect.
   std::vector<std::string> features = {};
   std::vector<std::string> pending_features = {};
-  std::string upgrade_blocked_by =
-      {};  // why it would fail; empty: it would not
+  std::string upgrade_blocked_by = {};  // what the pending ones wait for
   std::optional<replica::ClusterOrigin> origin = std::nullopt;
   bool provisional = false;  // its initial members have not all met yet
   std::vector<std::string> warnings = {};
@@ -180,8 +179,7 @@ struct BackupMade {
   std::string path;  // on the machine of the node
   uint64_t files = 0;
   uint64_t bytes = 0;
-  std::string copies =
-      {};  // replica::EncodeCopyStates; empty before release 0.3.0
+  std::string copies = {};  // replica::EncodeCopyStates
   friend bool operator==(const BackupMade&, const BackupMade&) = default;
 };
 
@@ -210,8 +208,7 @@ struct PauseTransfers {
 struct EnableRedis {
   friend bool operator==(EnableRedis, EnableRedis) = default;
 };
-// Enables the default features of this release. Nodes cannot be downgraded
-// afterwards.
+// Waits until the cluster has enabled the features of this release.
 struct FinishUpgrade {
   friend bool operator==(FinishUpgrade, FinishUpgrade) = default;
 };

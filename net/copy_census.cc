@@ -25,8 +25,6 @@ uint32_t ConfiguredReplicas(const replica::ClusterConfig& config,
   return wanted;
 }
 
-}  // namespace
-
 replica::CopyStates CopiesOf(const ClusterMember& member,
                              const replica::Ring& ring) {
   using replica::CopyState;
@@ -38,23 +36,14 @@ replica::CopyStates CopiesOf(const ClusterMember& member,
     return states;
   if (health && health->safety && !health->safety->copies.empty())
     return replica::DecodeCopyStates(health->safety->copies, ring.partitions());
-  const bool complete =
-      member.load && member.load->filling == 0 &&
-      member.load->epoch == ring.epoch() &&
-      (!health || (!health->safety && health->quarantined == 0));
   for (uint32_t p = 0; p < ring.partitions(); ++p) {
     if (ring.Owns(member.id, static_cast<replica::PartitionId>(p)))
-      states[p] = complete ? CopyState::kComplete : CopyState::kUnknown;
+      states[p] = CopyState::kUnknown;
   }
   return states;
 }
 
-bool IsReportPending(const ClusterMember& member,
-                     const replica::ClusterConfig& config) {
-  // Both features came with health reports.
-  return !member.health && (config.features.Has(replica::Feature::kVotes) ||
-                            config.features.Has(replica::Feature::kFolds));
-}
+}  // namespace
 
 bool CopyCensus::IsComplete(replica::NodeId node,
                             const replica::Ring& ring) const {
@@ -71,11 +60,7 @@ CopyCensus CountCopies(const std::vector<ClusterMember>& members,
                        const replica::Ring& ring) {
   std::map<replica::NodeId, replica::CopyStates> reachable;
   for (const ClusterMember& member : members) {
-    if (!member.reachable) continue;
-    replica::CopyStates& states = reachable[member.id] = CopiesOf(member, ring);
-    if (IsReportPending(member, config))
-      std::ranges::replace(states, replica::CopyState::kComplete,
-                           replica::CopyState::kUnknown);
+    if (member.reachable) reachable[member.id] = CopiesOf(member, ring);
   }
   CopyCensus census{ConfiguredReplicas(config, ring),
                     FindCompleteCopies(ring.partitions(), reachable)};

@@ -12,16 +12,6 @@
 
 namespace dovetail::net {
 
-// What a member has reported. For an earlier release this follows from its
-// load.
-replica::CopyStates CopiesOf(const ClusterMember& member,
-                             const replica::Ring& ring);
-
-// Whether `member` sends health reports, but none has arrived since it
-// connected.
-bool IsReportPending(const ClusterMember& member,
-                     const replica::ClusterConfig& config);
-
 struct CopyCensus {
   // The configured replication factor, even with fewer members; 1 for a single
   // node.

@@ -25,7 +25,7 @@ inline constexpr uint64_t kStalledMs = 10'000;
 // Transfers without progress for so long count as stalled.
 inline constexpr uint64_t kTransfersStalledMs = 30'000;
 
-// The part of a health report that needs Feature::kCopyReports.
+// The part of a health report about replicas and their safety.
 struct SafetyReport {
   std::string copies;     // replica::EncodeCopyStates; empty until it is known
   bool new_disk = false;  // not the one that the voted ring names
@@ -41,7 +41,6 @@ struct SafetyReport {
   std::map<replica::NodeId, std::string> duplicates;
   // Of buckets with a quota, by the hash of the name. Only peers get these.
   std::map<uint64_t, replica::BucketSize> bucket_sizes;
-  // The rest needs Feature::kAttestations.
   // As Shard::PartitionsInDoubt and Shard::PartitionsWithStuckFollows.
   std::set<replica::PartitionId> in_doubt = {};
   uint32_t stuck_follows = 0;
@@ -90,6 +89,7 @@ struct HealthReport {
   std::optional<TokenKeysReport> token_keys = std::nullopt;  // with a web port
   bool restoring = false;         // it knows of an unfinished restore
   std::string schema_fault = {};  // why it cannot enforce one of the schemas
+  std::string redis_fault = {};   // why its Redis port cannot serve
 
   bool disk_full() const {
     return disk_bytes > 0 && disk_free_bytes < disk_reserve_bytes;

@@ -10,7 +10,6 @@
 #include "absl/strings/strip.h"
 #include "crdt/check.h"
 #include "crdt/json/value.h"
-#include "net/byte_order_mark.h"
 #include "net/tls/identity.h"
 
 namespace dovetail::net {
@@ -54,8 +53,7 @@ absl::StatusOr<std::string> ReadJwtFile(const std::string& path) {
   }
   const auto bytes = ReadPublicFile(path, "the token file");
   if (!bytes.ok()) return absl::UnauthenticatedError(bytes.status().message());
-  const absl::string_view token =
-      absl::StripAsciiWhitespace(absl::StripPrefix(*bytes, kByteOrderMark));
+  const absl::string_view token = absl::StripAsciiWhitespace(*bytes);
   const absl::Status valid = SplitJwt(token).status();
   if (valid.ok()) return std::string(token);
   return absl::UnauthenticatedError(absl::StrCat(path, ": ", valid.message()));

@@ -109,6 +109,7 @@ class Node::Impl : public std::enable_shared_from_this<Node::Impl> {
   std::shared_ptr<MaintenanceRunner> maintenance_;
   std::shared_ptr<NodeMonitor> monitor_;
   std::shared_ptr<RingAdmin> ring_admin_;
+  std::shared_ptr<RedisAdmin> redis_admin_;
   replica::DiskId disk_ = 0;
   EdgeInfoCache edge_info_{config_.cluster};
   replica::RingStamp placed_;  // the ring that the shards know
@@ -132,6 +133,8 @@ absl::Status Node::Impl::Start(replica::Storage& storage) {
   DOVETAIL_RETURN_IF_ERROR(StartCluster());
   DOVETAIL_RETURN_IF_ERROR(StartMetrics());
   ring_admin_ = std::make_shared<RingAdmin>(loop_, *cluster_);
+  redis_admin_ = std::make_shared<RedisAdmin>(loop_, *cluster_, *commands_);
+  if (config_.has_redis_port) redis_admin_->KeepTrying();
   StartLoad();
   monitor_ = std::make_shared<NodeMonitor>(
       NodeMonitor::Parts{loop_, config_, hooks_, *host_, *rpc_, *commands_,
@@ -156,7 +159,7 @@ absl::Status Node::Impl::StartHost(replica::Storage& storage) {
                             .self = self_,
                             .actor = config_.actor,
                             .region = config_.region,
-                            .features = EnabledFeatures(config_.config),
+                            .flags = config_.config.flags(),
                             .disk = disk_};
   // Turns end on shard threads; sockets belong to the loop's.
   auto on_output = [this, weak = weak_from_this()](HostOutput output) {
@@ -233,8 +236,7 @@ absl::Status Node::Impl::StartRpc() {
   records_->partition_of = [this](absl::string_view bucket,
                                   absl::string_view key) {
     return replica::PartitionOf(
-        bucket, key, config_.config.ring->ring().partitions,
-        host_->features().Has(replica::Feature::kRedis));
+        bucket, key, config_.config.ring->ring().partitions, host_->redis());
   };
   backend.memory_used = hooks_.memory_used;
   backend.log = hooks_.log;
@@ -425,10 +427,10 @@ void Node::Impl::Admin(
     ClusterAdmin admin,
     std::function<void(const absl::StatusOr<PlanView>&)> done) {
   if (std::holds_alternative<EnableRedis>(admin)) {
-    return OpenForRedis(
-        *cluster_, *commands_, [this, done](absl::Status opened) {
-          opened.ok() ? Admin(ShowPlan{}, done) : done(std::move(opened));
-        });
+    const absl::Duration deadline = cluster_->now() + replica::kVoteTimeout / 2;
+    return redis_admin_->Enable(deadline, [this, done](absl::Status opened) {
+      opened.ok() ? Admin(ShowPlan{}, done) : done(std::move(opened));
+    });
   }
   // What the others said of their data may be a moment old; what this node
   // says, not.
@@ -521,6 +523,7 @@ absl::Status Node::Impl::Stop() {
   maintenance_.reset();
   load_.reset();
   ring_admin_.reset();
+  redis_admin_.reset();
   metrics_.reset();
   rpc_.reset();
   commands_.reset();

@@ -55,8 +55,9 @@ class Node {
     // HOST:PORT that others are told; empty: where it listens.
     std::string client_address;
     std::string peer_address;
-    std::string redis_address;  // as PeerHello has it
-    std::string version;        // of the program, for `status`
+    std::string redis_address;    // as PeerHello has it
+    bool has_redis_port = false;  // it then enables Redis support
+    std::string version;          // of the program, for `status`
     // Drawn at random at this start and recorded in the storage.
     crdt::ActorId actor{};
     HostOptions host;

@@ -10,7 +10,6 @@ namespace dovetail::net {
 
 void SetVotingConfig(const replica::ClusterConfig& config, ClusterView& view) {
   replica::ClusterConfig voting{config.ring, config.staged, {}, {}, {}};
-  voting.features = {replica::Feature::kVotes};
   voting.autopilot = config.autopilot;
   if (config.ring->voted() && !config.ring->voted()->gaps.empty()) {
     replica::VotedRing voted = *config.ring->voted();
@@ -19,6 +18,39 @@ void SetVotingConfig(const replica::ClusterConfig& config, ClusterView& view) {
     voting.ring = config.ring->WithVotes(std::move(voted));
   }
   view.voting_config = replica::EncodeClusterConfig(voting);
+}
+
+void SetFeatureNames(const replica::ClusterConfig& config, ClusterView& view) {
+  // Programs of 0.4.0 look for these before they restore or use schemas.
+  constexpr const char* kRequired[] = {"permissions",
+                                       "lists",
+                                       "hll",
+                                       "strings",
+                                       "atomic-stores",
+                                       "votes",
+                                       "folds",
+                                       "wide-counters",
+                                       "check-bytes",
+                                       "quotas",
+                                       "regional-gaps",
+                                       "json",
+                                       "queries",
+                                       "conditions",
+                                       "users",
+                                       "write-times",
+                                       "index-wildcards",
+                                       "sharing",
+                                       "schemas",
+                                       "backup-permission",
+                                       "audit"};
+  const auto list_of = [&view](bool is_enabled) -> auto& {
+    return is_enabled ? view.features : view.pending_features;
+  };
+  list_of(config.complete).append_range(kRequired);
+  list_of(config.origin.has_value()).emplace_back("origin");
+  if (config.redis) view.features.emplace_back("redis");
+  for (const replica::FeatureRow& row : replica::kFeatureTable)
+    list_of(config.features.Has(row.feature)).emplace_back(row.name);
 }
 
 absl::StatusOr<replica::ClusterConfig> ConfigIn(const ClusterView& view) {

@@ -1,5 +1,5 @@
 // The cluster configuration in a ClusterView, which is split into parts so that
-// clients of every release can decode theirs.
+// clients of 0.4.0 can decode it.
 #ifndef DOVETAIL_NET_VIEW_CONFIG_H_
 #define DOVETAIL_NET_VIEW_CONFIG_H_
 
@@ -11,6 +11,9 @@ namespace dovetail::net {
 
 // Sets `voting_config` and `regional_gaps`. Requires: `config` has a ring.
 void SetVotingConfig(const replica::ClusterConfig& config, ClusterView& view);
+
+// Sets `features` and `pending_features`.
+void SetFeatureNames(const replica::ClusterConfig& config, ClusterView& view);
 
 // As much of it as the view has. Errors: InvalidArgument.
 absl::StatusOr<replica::ClusterConfig> ConfigIn(const ClusterView& view);

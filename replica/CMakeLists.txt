@@ -40,16 +40,12 @@ set(only_for_nodes
   cluster/autopilot_plan.cc
   cluster/autopilot_survey.cc
   cluster/awaited_owners.cc
-  cluster/backup_features.cc
   cluster/broadcast_queue.cc
   cluster/cluster.cc
   cluster/cluster_events.cc
-  cluster/cluster_holdings.cc
   cluster/cluster_snapshot.cc
-  cluster/cluster_features.cc
   cluster/cluster_stage.cc
   cluster/control_plane.cc
-  cluster/enabled_features.cc
   cluster/gap_survey.cc
   cluster/rendezvous.cc
   cluster/gossip_codec.cc
@@ -65,7 +61,7 @@ set(only_for_nodes
   cluster/round_trip_meter.cc
   cluster/vote_message.cc
   cluster/voting.cc
-  commands/arrears.cc
+  commands/peer_lag.cc
   commands/command_message.cc
   commands/command_router.cc
   commands/command_runner.cc
@@ -73,13 +69,12 @@ set(only_for_nodes
   commands/doubts.cc
   commands/grants.cc
   commands/homes.cc
-  commands/homes_hand_back.cc
   commands/lease_times.cc
   commands/working_state.cc
   conditions/batch_planner.cc
   conditions/conditional_writes.cc
   conditions/intent.cc
-  conditions/intent_lane.cc
+  conditions/intent_proposer.cc
   conditions/member_guard.cc
   measure/peer_clocks.cc
   measure/request_stats.cc
@@ -125,7 +120,6 @@ set(only_for_nodes
   repair/misplaced.cc
   repair/range_source.cc
   repair/range_sync.cc
-  repair/range_sync_progress.cc
   repair/range_sync_take.cc
   repair/reaper.cc
   repair/repair_diary.cc
@@ -141,10 +135,7 @@ set(only_for_nodes
   repair/remote_summaries.cc
   repair/summary_budget.cc
   repair/sync.cc
-  repair/sync_lag.cc
-  repair/sync_nudge.cc
   requests/bucket_defaults.cc
-  requests/decommission_guard.cc
   requests/deferred_acks.cc
   requests/conflicts.cc
   requests/corrections.cc
@@ -165,11 +156,10 @@ set(only_for_nodes
   requests/no_op_check.cc
   requests/read_coordinator.cc
   requests/read_first.cc
-  requests/read_removal.cc
   requests/read_moving.cc
   requests/read_pages.cc
-  requests/read_session.cc
-  requests/redis_opening.cc
+  requests/redis_buckets.cc
+  requests/request_checks.cc
   requests/relay.cc
   requests/removal_wait.cc
   requests/replica_set.cc
@@ -178,7 +168,6 @@ set(only_for_nodes
   requests/stop_notices.cc
   requests/stuck_follows.cc
   requests/token_wait.cc
-  requests/unfolded_events.cc
   requests/upload_expiry.cc
   requests/write_coordinator.cc
   requests/write_intake.cc
@@ -188,11 +177,11 @@ set(only_for_nodes
   shard/prefetch_planner.cc
   shard/shard.cc
   shard/disk_room.cc
+  shard/peers.cc
+  shard/quorum_rules.cc
   shard/shard_core.cc
   shard/shard_inspect.cc
-  shard/shard_quick.cc
   shard/shard_turn.cc
-  shard/write_time_filter.cc
   store/log_entry.cc
   store/bucket_size.cc
 )
@@ -231,7 +220,6 @@ add_library(dovetail_replica_edge STATIC
   edge/saved_review.cc
   edge/subscriptions.cc
   edge/discard.cc
-  edge/mirror_take_back.cc
   edge/learnt_clock.cc
   edge/expiry_chains.cc
   edge/known_cluster.cc

@@ -18,7 +18,6 @@
 #include "crdt/session.h"
 #include "replica/causality/session_token.h"
 #include "replica/ids.h"
-#include "replica/protocol/known_types.h"
 #include "replica/protocol/offline_info.h"
 #include "replica/query/index_definition.h"
 
@@ -198,7 +197,6 @@ struct ListRequest {
   // What the client has seen, a token for each partition: the page shows all of
   // it. It adds nothing to the session.
   std::vector<SessionToken> session = {};
-  KnownTypes types = {};  // to the client
   // Only keys in [start, end). An empty end is no bound.
   std::string start = {};
   std::string end = {};
@@ -208,8 +206,6 @@ struct ListRequest {
     return key.substr(0, prefix.size()) == prefix && key >= start &&
            (end.empty() || key < end);
   }
-  // Whether a node before Feature::kQueries would misread it.
-  bool NeedsQueries() const { return index || !start.empty() || !end.empty(); }
 };
 
 // Of its start, end and index.
@@ -273,7 +269,6 @@ struct ReadReply {
 struct ListReply {
   std::vector<crdt::ObjectId> objects;
   bool more = false;
-  OmittedType omitted = {};  // not sent to the client
   // Of an IndexScan: the indexed order key of each object, or the progress.
   std::vector<std::string> values = {};
   uint32_t built_percent = 0;

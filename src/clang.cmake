@@ -1,6 +1,6 @@
-# The toolchain file of the demo and the tests: Clang compiles them in much less
-# time than GCC, and has libFuzzer. It is told to use the standard library of
-# `g++`, since it would not find a GCC outside /usr.
+# The toolchain file of the tests: Clang compiles them in much less time than
+# GCC, and has libFuzzer. It is told to use the standard library of `g++`, since
+# it would not find a GCC outside /usr.
 set(CMAKE_CXX_COMPILER clang++-22)
 execute_process(COMMAND g++ -print-libgcc-file-name OUTPUT_VARIABLE libgcc
                 OUTPUT_STRIP_TRAILING_WHITESPACE COMMAND_ERROR_IS_FATAL ANY)

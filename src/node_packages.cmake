@@ -1,7 +1,7 @@
 # Where a package is missing that only nodes need, sets DOVETAIL_LIBRARIES_ONLY, or
 # without a supported RocksDB DOVETAIL_CLIENT_ONLY.
 set(missing "")
-foreach(package RocksDB spdlog CLI11 nlohmann_json benchmark PkgConfig)
+foreach(package RocksDB spdlog CLI11 nlohmann_json CURL benchmark PkgConfig)
   find_package(${package} QUIET)
   if(NOT ${package}_FOUND)
     list(APPEND missing ${package})

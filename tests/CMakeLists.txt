@@ -148,7 +148,7 @@ if(DOVETAIL_HOOKS)
   add_subdirectory(homes)
   add_subdirectory(autopilot)
   dovetail_test(cluster_tests
-    SOURCES replica/node_cluster_features_test.cc replica/node_cluster_test.cc
+    SOURCES replica/node_cluster_founding_test.cc replica/node_cluster_test.cc
     LIBRARIES dovetail_simulator)
 endif()
 dovetail_test(replica_storage_tests

@@ -34,20 +34,20 @@ function(add_to_quick_tier folder)
   endforeach()
 endfunction()
 
-# process_test(NAME SCRIPT [FULL|OLDER|BENCHMARK] [TIMED] [STORAGE] [SECONDS N]
+# process_test(NAME SCRIPT [FULL|BENCHMARK|GCC] [TIMED] [STORAGE] [SECONDS N]
 #              [CORES N] ARGUMENTS...)
 #
 # A Python script that runs the real programs, which it gets as --bin.
 #   FULL       not in the quick tier
-#   OLDER      it runs a release before the previous one, so it is only in
-#              `./dev test --full --all-releases`
+#   GCC        the quick tier runs it on the demo's programs, which GCC builds;
+#              it may need no others
 #   TIMED      it has latency bounds, which only `./dev bench --bounds` applies
 #   BENCHMARK  it has nothing but such bounds, so it is in neither tier
 #   STORAGE    it depends on details of RocksDB, so `./dev test --rocksdb` runs it
 #   SECONDS    its deadline
 #   CORES      it keeps so many busy, so fewer tests run beside it
 function(process_test name script)
-  cmake_parse_arguments(ARG "FULL;OLDER;TIMED;BENCHMARK;STORAGE"
+  cmake_parse_arguments(ARG "FULL;GCC;TIMED;BENCHMARK;STORAGE"
                         "SECONDS;CORES" "" ${ARGN})
   if(NOT ARG_SECONDS)
     set(ARG_SECONDS 900)
@@ -75,13 +75,13 @@ function(process_test name script)
   if(ARG_BENCHMARK)
     set_property(TEST ${name} APPEND PROPERTY LABELS benchmark)
   endif()
+  if(ARG_GCC)
+    set_property(TEST ${name} APPEND PROPERTY LABELS gcc)
+  endif()
   if(ARG_STORAGE)
     set_property(TEST ${name} APPEND PROPERTY LABELS storage)
   endif()
-  if(ARG_OLDER)
-    set_property(TEST ${name} APPEND PROPERTY LABELS older_release)
-  endif()
-  if(ARG_FULL OR ARG_OLDER)
+  if(ARG_FULL)
     full_tier(${name})
   endif()
 endfunction()

@@ -30,8 +30,19 @@ class CommandPort {
   CommandPort(EventLoop& loop, Host& host, uint32_t partitions)
       : loop_(loop), host_(host), partitions_(partitions) {}
 
-  // Whether the cluster is opened for Redis, as far as this node has heard.
-  replica::FeatureSet features() const { return host_.features(); }
+  // Whether Redis support is enabled, as far as this node has heard.
+  bool is_enabled() const { return host_.redis(); }
+  // If it is not: Unavailable while that will pass by itself, and otherwise
+  // FailedPrecondition with the remedy.
+  absl::Status CheckEnabled() const {
+    return is_enabled() ? absl::OkStatus() : obstacle_;
+  }
+  void SetObstacle(absl::Status why) { obstacle_ = std::move(why); }
+  // The message of the latter kind, or empty.
+  std::string fault() const {
+    const absl::Status why = CheckEnabled();
+    return std::string(absl::IsFailedPrecondition(why) ? why.message() : "");
+  }
   replica::PartitionId PartitionOf(absl::string_view key) const;
 
   struct Run {
@@ -67,6 +78,7 @@ class CommandPort {
   Host& host_;
   const uint32_t partitions_;
   uint64_t next_id_ = 1;
+  absl::Status obstacle_ = absl::UnavailableError("the node is starting");
   replica::RequestCounts outcomes_;
   absl::flat_hash_map<replica::RequestId, OnAnswers> runs_;
   absl::flat_hash_map<replica::RequestId, OnListing> listings_;

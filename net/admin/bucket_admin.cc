@@ -100,14 +100,6 @@ absl::StatusOr<BucketPage> RunBucketRequest(replica::Cluster& cluster,
   } else {
     change = std::get<BucketChange>(request);
   }
-  if (change.settings.contains(replica::BucketProperty::kQuota) &&
-      !EnabledFeatures(cluster.config()).Has(replica::Feature::kQuotas))
-    return absl::FailedPreconditionError(
-        "quotas are not enabled yet; upgrade all nodes, then run `dovetail "
-        "cluster upgrade finish`");
-  if (change.settings.contains(replica::BucketProperty::kAudit) &&
-      !EnabledFeatures(cluster.config()).Has(replica::Feature::kAudit))
-    return replica::NotEnabledYet("audited buckets");
   DOVETAIL_RETURN_IF_ERROR(cluster.ChangeBucket(change, wall_ms, now));
   return PageOfOne(cluster, change.bucket);
 }

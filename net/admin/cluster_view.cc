@@ -15,7 +15,6 @@
 #include "net/io/repeated_log.h"
 #include "net/view_config.h"
 #include "replica/access/rule_checks.h"
-#include "replica/cluster/backup_features.h"
 #include "replica/cluster/plan_estimate.h"
 #include "replica/requests/replica_set.h"
 
@@ -245,21 +244,10 @@ void ShowCost(const replica::Plan& plan, const replica::Cluster& cluster,
       plan.target.replicas > 1);
   WarnOfFewPartitions(*after, view.warnings);
   WarnOfUnreachableLeavers(cluster.ring(), *after, is_up, view.warnings);
-  if (cluster.voting().required())
-    WarnOfQuorums(cluster, *after, view.warnings);
+  WarnOfQuorums(cluster, *after, view.warnings);
   view.bytes_unknown = estimate.unknown;
   view.below_n_meanwhile = estimate.below_n_meanwhile;
   view.meanwhile = estimate.time;
-}
-
-absl::Status CheckRestorable(const replica::ClusterConfig& backup,
-                             const replica::Cluster& cluster) {
-  if (!backup.rights.unused()) {
-    DOVETAIL_RETURN_IF_ERROR(
-        cluster.CheckSupported({replica::Feature::kPermissions}));
-  }
-  return replica::CheckBackupFeatures(backup,
-                                      cluster.config().features.Names());
 }
 
 }  // namespace
@@ -379,13 +367,17 @@ absl::StatusOr<PlanView> Administer(replica::Cluster& cluster,
   } else if (std::holds_alternative<AbortStaged>(admin)) {
     cluster.Abort(now);
   } else if (std::holds_alternative<FinishUpgrade>(admin)) {
-    DOVETAIL_RETURN_IF_ERROR(cluster.Enable(replica::kDefaultFeatures, now));
+    DOVETAIL_RETURN_IF_ERROR(cluster.CheckUpgraded());
+    // If every member has lost its file CLUSTER, there is nobody to learn from.
+    // Only the operator can know that no other node has one.
+    replica::ClusterConfig config = cluster.config();
+    if (!std::exchange(config.complete, true))
+      cluster.MergeConfig(config, std::nullopt, now);
     return PlanOf(cluster);
   } else if (const auto* restore = std::get_if<RestoreSettings>(&admin)) {
     DOVETAIL_ASSIGN_OR_RETURN(const replica::ClusterConfig backup,
                               replica::DecodeClusterConfig(restore->config));
-    DOVETAIL_RETURN_IF_ERROR(CheckRestorable(backup, cluster));
-    cluster.Restore(backup, now);
+    DOVETAIL_RETURN_IF_ERROR(cluster.Restore(backup, now));
     return PlanOf(cluster);
   } else if (const auto* mark = std::get_if<MarkRestore>(&admin)) {
     DOVETAIL_RETURN_IF_ERROR(
@@ -396,7 +388,7 @@ absl::StatusOr<PlanView> Administer(replica::Cluster& cluster,
   } else if (const auto* change = std::get_if<replica::NamedChange>(&admin)) {
     DOVETAIL_RETURN_IF_ERROR(cluster.StageNamed(*change, now));
   } else if (std::holds_alternative<EnableVotes>(admin)) {
-    DOVETAIL_RETURN_IF_ERROR(cluster.voting().Enable(now));
+    DOVETAIL_RETURN_IF_ERROR(cluster.voting().CheckVoted(now));
     return PlanOf(cluster);
   } else if (const auto* set = std::get_if<replica::SetAutopilot>(&admin)) {
     DOVETAIL_RETURN_IF_ERROR(cluster.voting().Set(*set, now));
@@ -432,18 +424,18 @@ void RefreshPlan(const replica::Cluster& cluster, PlanView& view) {
 }
 
 void AddDetails(const replica::Cluster& cluster, ClusterView& view) {
-  const replica::FeatureSet enabled = EnabledFeatures(cluster.config());
-  replica::FeatureSet pending = replica::kDefaultFeatures.Without(enabled);
-  if (pending.empty()) pending = replica::kAutomaticFeatures.Without(enabled);
   view.warnings = WarningsOf(cluster);
   WarnOfMovedMembers(cluster, view.warnings);
-  view.features = enabled.Names();
+  SetFeatureNames(cluster.config(), view);
   view.restoring = cluster.config().restores.Unfinished();
   view.rule_faults = replica::FaultsOfRules(cluster.config().rights.Rules());
-  view.pending_features = pending.Names();
-  view.upgrade_blocked_by =
-      std::string(cluster.CheckSupported(pending).message());
-  if (!enabled.Has(replica::Feature::kVotes)) return;
+  view.upgrade_blocked_by = std::string(cluster.CheckUpgraded().message());
+  if (!cluster.config().complete && view.upgrade_blocked_by.empty()) {
+    view.warnings.push_back(
+        "this node has a database but has lost the cluster's configuration, so "
+        "it refuses documents. If no other node has it, run `dovetail cluster "
+        "upgrade finish`, and set schemas, indexes and permissions again");
+  }
   SetVotingConfig(cluster.config(), view);
   view.autopilot = cluster.voting().status();
   const std::set<NodeId> excluded = cluster.voting().Excluded();

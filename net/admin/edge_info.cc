@@ -14,26 +14,19 @@ std::shared_ptr<const EdgeInfo> EdgeInfoCache::Get(
     const replica::Cluster& cluster) {
   const replica::NodeId self = cluster.membership().self().info.id;
   int reachable_minus_others = 0;
-  // An edge that knows a default TTL sends what earlier releases cannot check.
-  bool has_ttls = true;
   for (const replica::RingMember& member : cluster.ring().spec().members) {
     if (member.weight == 0) continue;
     reachable_minus_others +=
         member.id == self || cluster.IsReachable(member.id) ? 1 : -1;
-    has_ttls &= cluster.announcements()
-                    .MissingAt(member.id, {replica::Feature::kOfflineWrites})
-                    .empty();
   }
   const bool isolated = reachable_minus_others <= 0;
   const bool has_regions = cluster.ring().regions().size() > 1;
-  if (std::exchange(has_ttls_, has_ttls) != has_ttls || info_ == nullptr ||
-      info_->has_regions != has_regions || info_->isolated != isolated ||
-      info_->origin != cluster.config().origin ||
+  if (info_ == nullptr || info_->has_regions != has_regions ||
+      info_->isolated != isolated || info_->origin != cluster.config().origin ||
       info_->provisional != cluster.provisional()) {
     info_ = std::make_shared<const EdgeInfo>(
         EdgeInfo{name_, cluster.config().origin, cluster.provisional(),
-                 isolated, has_ttls ? ttls_ : replica::DefaultTtls(),
-                 has_regions, cluster.config().schemas.All()});
+                 isolated, ttls_, has_regions, cluster.config().schemas.All()});
   }
   return info_;
 }

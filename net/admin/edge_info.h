@@ -27,7 +27,6 @@ class EdgeInfoCache {
  private:
   const std::string name_;
   replica::DefaultTtls ttls_;
-  bool has_ttls_ = false;  // `info_`
   std::shared_ptr<const EdgeInfo> info_;
 };
 

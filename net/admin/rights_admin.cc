@@ -52,8 +52,6 @@ absl::StatusOr<RightsRules> RightsAdmin::Run(const RightsRequest& request,
           who, " would cut itself off; send this to another node"));
     }
     DOVETAIL_RETURN_IF_ERROR(
-        cluster.cluster().CheckSupported({replica::Feature::kPermissions}));
-    DOVETAIL_RETURN_IF_ERROR(
         cluster.Do([&](replica::Cluster& its, absl::Duration now) {
           return its.ChangeRights(*change, wall_ms, now);
         }));

@@ -1,10 +1,9 @@
-// Runs an operator's command on the cluster, and answers once the vote that it
-// started has ended. On the loop's thread.
+// Runs an operator's command on the cluster, and answers once the vote or the
+// automatic step that it depends on has ended. On the loop's thread.
 #ifndef DOVETAIL_NET_ADMIN_RING_ADMIN_H_
 #define DOVETAIL_NET_ADMIN_RING_ADMIN_H_
 
 #include <functional>
-#include <optional>
 
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
@@ -27,12 +26,16 @@ class RingAdmin : public std::enable_shared_from_this<RingAdmin> {
 
  private:
   struct Vote {
-    std::optional<replica::RingStamp> ring;  // absent: any voted ring will do
+    replica::RingStamp ring;
     absl::Duration deadline;
     PlanView plan;
     Done done;
   };
+  // `deadline`: until when it may wait for an automatic step.
+  void Try(const ClusterAdmin& admin, absl::Duration deadline,
+           const Done& done);
   void Await(Vote vote);
+  void Later(std::function<void()> task);
 
   EventLoop& loop_;
   ClusterDriver& driver_;

@@ -40,7 +40,7 @@ Host::Host(const Config& config, OnOutput on_output, OnFatal on_fatal)
       moving_(std::make_shared<replica::MovingShards>(config.options.shards)),
       on_output_(std::move(on_output)),
       on_fatal_(std::move(on_fatal)),
-      features_(config.features) {
+      redis_(config.flags.redis) {
   DOVETAIL_CHECK(config.options.shards > 0);
 }
 
@@ -172,8 +172,7 @@ void Host::Deliver(NodeId from, std::vector<Message> messages) {
 
 void Host::Post(const replica::ShardControl::Any& input) {
   for (const auto& lane : lanes_) lane->Push(AsInput(input));
-  if (const auto* features = std::get_if<NewFeatures>(&input))
-    features_ = features->enabled;
+  if (const auto* it = std::get_if<NewFlags>(&input)) redis_ = it->flags.redis;
 }
 
 void Host::Query(uint32_t shard, std::function<void(Shard&)> query) {

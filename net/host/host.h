@@ -139,8 +139,8 @@ class Host {
     replica::NodeId self{};
     crdt::ActorId actor{};    // recorded already (replica::RecordActor)
     std::string region = {};  // the label of this node
-    replica::FeatureSet features = {};  // enabled in the cluster
-    uint64_t disk = 0;                  // replica/cluster/voted_ring.h
+    replica::ClusterFlags flags = {};
+    uint64_t disk = 0;  // replica/cluster/voted_ring.h
   };
   // Both are called on shard threads, OnOutput with quick_inputs_max also
   // inside of Submit and Deliver, OnFatal on the thread of the fsync too. After
@@ -176,8 +176,7 @@ class Host {
   void Deliver(replica::NodeId from, std::vector<replica::Message> messages);
   // To every shard. Never dropped.
   void Post(const replica::ShardControl::Any& input);
-  bool redis() const { return features().Has(replica::Feature::kRedis); }
-  replica::FeatureSet features() const { return features_; }
+  bool redis() const { return redis_; }
   // Runs `query` on the shard's thread between two turns, after all that peers
   // sent before it; clients' requests, and what needs the disk, may still wait.
   void Query(uint32_t shard, std::function<void(replica::Shard&)> query);
@@ -228,7 +227,7 @@ class Host {
   const OnOutput on_output_;
   const OnFatal on_fatal_;
   std::atomic<bool> fatal_told_ = false;
-  std::atomic<replica::FeatureSet> features_;
+  std::atomic<bool> redis_;
   std::atomic<int64_t> time_base_ms_ = kNoTime;  // at steady time zero
   ReadMonitor monitor_;
   std::unique_ptr<replica::Storage> storage_;  // timed by it

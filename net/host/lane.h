@@ -70,7 +70,7 @@ class Host::Lane {
              .in_flight_max = host.config_.options.operations_in_flight_max}) {}
 
   absl::Status Open() {
-    shard_.HandleFeatures(host_.config_.features);
+    shard_.HandleFlags(host_.config_.flags);
     return shard_.Open(ReadClocks());
   }
   void Start() {

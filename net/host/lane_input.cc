@@ -220,7 +220,7 @@ bool TryQueueMessage(LaneQueue<Boxed>& queue, Boxed& queued) {
 void TellShard(Input&& input, replica::Shard& shard, replica::Now now) {
   if (const auto* change = std::get_if<PeerChange>(&input)) {
     if (change->up) {
-      shard.HandlePeerUp(change->peer, now, change->incarnation, change->knows);
+      shard.HandlePeerUp(change->peer, now, change->incarnation);
     } else {
       shard.HandlePeerDown(change->peer, now);
     }
@@ -229,8 +229,8 @@ void TellShard(Input&& input, replica::Shard& shard, replica::Now now) {
   } else if (auto* indexes =
                  std::get_if<replica::ShardControl::NewIndexes>(&input)) {
     shard.HandleIndexes(std::move(indexes->indexes), now);
-  } else if (const auto* features = std::get_if<NewFeatures>(&input)) {
-    shard.HandleFeatures(features->enabled, features->presumes_write_times);
+  } else if (const auto* flags = std::get_if<NewFlags>(&input)) {
+    shard.HandleFlags(flags->flags);
   } else if (const auto* pause =
                  std::get_if<replica::ShardControl::PauseTransfers>(&input)) {
     shard.PauseTransfers(pause->paused);

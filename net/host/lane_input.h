@@ -32,7 +32,7 @@ struct PeerInput {
 using PeerChange = replica::ShardControl::PeerChange;
 using NewPlacement = replica::ShardControl::NewPlacement;
 using NewBuckets = replica::ShardControl::NewBuckets;
-using NewFeatures = replica::ShardControl::NewFeatures;
+using NewFlags = replica::ShardControl::NewFlags;
 struct Fsynced {};
 // For the DiskScheduler.
 struct Prefetched {
@@ -46,7 +46,7 @@ using ShardTask = std::function<void(replica::Shard&)>;
 using Input = std::variant<
     replica::ClientRequest, PeerInput, PeerChange, NewPlacement, NewBuckets,
     Fsynced, ShardTask, replica::FollowRequest, replica::CommandRequest,
-    NewFeatures, Prefetched, ReadDone, replica::ShardControl::PauseTransfers,
+    NewFlags, Prefetched, ReadDone, replica::ShardControl::PauseTransfers,
     replica::ShardControl::RoundTrip, replica::ShardControl::NewIndexes,
     replica::ShardControl::Restoring>;
 Input AsInput(const replica::ShardControl::Any& control);

@@ -136,6 +136,7 @@ void NodeMonitor::OnMeasured(const std::vector<ShardMeasures>& shards) {
   activity_.OnRequests(requests, now, report_);
   report_.restoring = !cluster.config().restores.Unfinished().empty();
   report_.schema_fault = cluster.schema_fault();
+  report_.redis_fault = node_.commands.fault();
   report_.safety->transfers_stalled_ms =
       WholeMs(cluster.config().transfers.paused
                   ? activity_.StalledFor({}, steps, now)

@@ -65,7 +65,7 @@ class ClusterDriver::Impl final : public replica::NodeIo,
 
   void Send(ClusterEnvelope envelope) override;
   replica::ShardControl::PeerChange LinkTo(NodeId peer) override {
-    return {peer, true, links_->incarnation(peer), links_->knows(peer)};
+    return {peer, true, links_->incarnation(peer)};
   }
   void UpdateHello(const replica::Applicant& self) override;
   void Post(replica::ShardControl::Any input) override {
@@ -178,7 +178,7 @@ void ClusterDriver::Impl::Send(ClusterEnvelope envelope) {
 void ClusterDriver::Impl::UpdateHello(const replica::Applicant& self) {
   if (!self.founder) links_->ResignAsFounder();
   // It may yet turn out to be a wiped member of an older cluster.
-  if (!IsUnconfigured(self)) links_->Require(EnabledFeatures(self.config));
+  if (!IsUnconfigured(self)) links_->Require(self.config.features);
 }
 
 void ClusterDriver::Impl::Notify(const ClusterEvent::Any& event) {

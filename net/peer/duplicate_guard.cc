@@ -13,12 +13,10 @@ absl::Status DuplicateGuard::Check(const PeerHello& hello, const Peer* peer,
   constexpr size_t kSuspectsPerNodeMax = 8;
   if (peer == nullptr) return absl::OkStatus();
   std::vector<Suspect>& suspects = suspects_[peer->id];
-  // A copy of this release exits when it is told, so one that stays is the
-  // original.
+  // A copy exits when it is told, so one that stays is the original.
   constexpr uint64_t kRefusalsToExit = 10;
   std::erase_if(suspects, [&](const Suspect& it) {
-    return it.process == hello.incarnation && it.refusals > kRefusalsToExit &&
-           hello.features.Has(replica::Feature::kCopyReports);
+    return it.process == hello.incarnation && it.refusals > kRefusalsToExit;
   });
   const auto known =
       std::ranges::find(suspects, hello.incarnation, &Suspect::process);

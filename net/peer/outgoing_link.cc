@@ -163,8 +163,7 @@ void OutgoingLink::Replace(const PeerHello& hello) {
   now_ = std::move(next_);
   identity_now_ = std::move(identity_next_);
   objected_since_ = 0;
-  if (hello.features.Has(replica::Feature::kCompression) &&
-      hello.region != shared_.config.self.region) {
+  if (hello.region != shared_.config.self.region) {
     now_->CompressFromNow(shared_.config.options.region_batch_delay);
   }
   backoff_ = shared_.config.options.backoff_min;

@@ -23,6 +23,12 @@ absl::Status CheckGreeting(const PeerHello& hello, const PeerHello& self,
     return differs("the number of partitions is", hello.partitions,
                    self.partitions);
   }
+  if (hello.is_too_old) {
+    return absl::FailedPreconditionError(absl::StrCat(
+        "node ", Shown(hello.name),
+        " runs a release before 0.4.0, which cannot run beside this one; stop "
+        "all nodes, then upgrade them"));
+  }
   if (const auto missing = required.Without(hello.features); !missing.empty()) {
     return absl::FailedPreconditionError(
         replica::UnsupportedBy(Shown(hello.name), missing));

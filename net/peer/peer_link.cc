@@ -15,7 +15,6 @@
 #include "net/io/repeated_log.h"
 #include "net/io/socket.h"
 #include "net/peer/duplicate_guard.h"
-#include "net/peer/keepalives.h"
 #include "net/peer/outgoing_link.h"
 #include "net/peer/peer_connection.h"
 #include "net/peer/peer_greeting.h"
@@ -221,7 +220,6 @@ void PeerLinks::Impl::OnGreeted(NodeId id, const PeerHello& hello) {
   peer.client_address = hello.client_address;
   peer.redis_address = hello.redis_address;
   peer.incarnation = hello.incarnation;
-  peer.knows = hello.features;
   UpdateUp(peer, "");
 }
 
@@ -229,9 +227,9 @@ void PeerLinks::Impl::OnGreeted(NodeId id, const PeerHello& hello) {
 // everybody else look silent.
 void PeerLinks::Impl::Tick() {
   ++shared_.ticks;
-  const Keepalives keepalives({load_, health});
+  const std::string keepalive = EncodeKeepalive({load_, health});
   for (auto& [id, peer] : peers_) {
-    peer.outgoing->Tick(keepalives.For(peer.knows));
+    peer.outgoing->Tick(keepalive);
     if (IsAdmitted(peer)) duplicates_.Observe(peer);
     TickIncoming(peer);
   }
@@ -495,8 +493,7 @@ void PeerLinks::Impl::Send(NodeId to, absl::string_view frame, Place place) {
 void PeerLinks::Impl::Publish(const Publication& publication) {
   std::string frame;
   for (auto& [id, peer] : peers_) {
-    if (!peer.knows.Has(replica::Feature::kLists) || !IsAdmitted(peer))
-      continue;
+    if (!IsAdmitted(peer)) continue;
     if (frame.empty()) frame = EncodePublication(publication);
     Send(id, frame, Place::kIfRoom);
   }
@@ -553,10 +550,6 @@ PeerLinkStats PeerLinks::stats(NodeId peer) const {
 crdt::ActorId PeerLinks::incarnation(NodeId peer) const {
   const Peer* known = impl_->Find(peer);
   return known == nullptr ? crdt::ActorId{} : known->incarnation;
-}
-replica::FeatureSet PeerLinks::knows(NodeId peer) const {
-  const Peer* known = impl_->Find(peer);
-  return known == nullptr ? replica::FeatureSet() : known->knows;
 }
 absl::Time PeerLinks::identity_ends(NodeId peer) const {
   const Peer* known = impl_->Find(peer);

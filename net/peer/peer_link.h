@@ -173,8 +173,6 @@ class PeerLinks {
   crdt::ActorId incarnation(replica::NodeId peer) const;
   // Its last report since the link came up.
   std::optional<HealthReport> health(replica::NodeId peer) const;
-  // What its hello says.
-  replica::FeatureSet knows(replica::NodeId peer) const;
   // Where it listens; port 0 has become a number.
   const Endpoint& endpoint() const;
 

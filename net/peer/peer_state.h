@@ -43,7 +43,6 @@ struct Peer {
   std::string client_address;
   std::string redis_address;
   crdt::ActorId incarnation{};
-  replica::FeatureSet knows;
   std::optional<HealthReport> health;
   // Why the process of `incoming_incarnation` is refused; OK if it is not.
   absl::Status refusal;

@@ -407,15 +407,6 @@ class Service final : public wire::Dovetail::Server {
         .ignoreResult();
   }
 
-  void LogOmitted(crdt::Type type, absl::string_view bucket) {
-    const char* const name = crdt::TraitsOf(type).name;
-    serving_.log.Say(
-        name, absl::StrCat("omitted the ", name, " keys of bucket ",
-                           Shown(bucket), " from a listing for ",
-                           Shown(owed_->client), " at ", owed_->address,
-                           ", which does not know that type; upgrade it"));
-  }
-
   kj::Promise<void> List(ListContext context, const replica::RingStamp& theirs,
                          size_t bytes) {
     const absl::Status rate = AdmitByRate(bytes);
@@ -445,17 +436,14 @@ class Service final : public wire::Dovetail::Server {
     replica::ListRequest& request = call.request;
     if (request.limit == 0) request.limit = options.list_objects_default;
     request.limit = std::min(request.limit, options.list_objects_max);
-    std::string bucket =
-        request.types == replica::KnownTypes() ? "" : request.bucket;
     auto allowed = gate_->Pass(std::move(call), known);
     if (!allowed.ok()) {
       EncodeListReply(allowed.status(), context.getResults());
       return kj::READY_NOW;
     }
     return serving_.calls.List(*std::move(allowed), *source_)
-        .then([this, context, theirs, timeout, bucket = std::move(bucket)](
-                  absl::StatusOr<replica::ListReply>&& page) mutable {
-          if (page.ok() && page->omitted) LogOmitted(*page->omitted, bucket);
+        .then([this, context, theirs,
+               timeout](absl::StatusOr<replica::ListReply>&& page) mutable {
           EncodeListReply(page, context.getResults());
           TellNewerRing(theirs, context.getResults());
           return Paced(context.getResults(), timeout);
@@ -510,9 +498,7 @@ class Service final : public wire::Dovetail::Server {
     if (limited_) Charge({.operations = 1});
     return Guarded([&] {
       const auto bytes = params.getAsk().asChars();
-      auto ask = replica::FollowAsk::Decode({bytes.begin(), bytes.size()});
-      if (ask.ok()) ask->types.Set(crdt::Type::kJson, params.getJson());
-      return ask;
+      return replica::FollowAsk::Decode({bytes.begin(), bytes.size()});
     });
   }
 

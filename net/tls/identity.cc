@@ -119,9 +119,10 @@ absl::Status CheckMode(const std::string& path, const struct stat& file,
                       path, holds, file.st_mode & 07777, path));
 }
 
-absl::StatusOr<std::string> ReadRegularFile(const std::string& path,
-                                            absl::string_view what,
-                                            struct stat& file) {
+// Reads identities, certificates, tokens and passwords as editors save them.
+absl::StatusOr<std::string> ReadTextFile(const std::string& path,
+                                         absl::string_view what,
+                                         struct stat& file) {
   const auto failed = [&](absl::string_view why) {
     return absl::FailedPreconditionError(
         absl::StrCat("cannot read ", what, " ", path, ": ", why));
@@ -143,6 +144,11 @@ absl::StatusOr<std::string> ReadRegularFile(const std::string& path,
   if (size > kIdentityBytesMax) {
     return failed(absl::StrCat("it is larger than ", kIdentityBytesMax,
                                " bytes (kIdentityBytesMax)"));
+  }
+  // Erasing before resizing leaves no part of a secret behind the end.
+  if (absl::StartsWith(bytes, kByteOrderMark)) {
+    bytes.erase(0, kByteOrderMark.size());
+    size -= kByteOrderMark.size();
   }
   bytes.resize(size);
   return bytes;
@@ -191,7 +197,6 @@ absl::Time EndOf(const X509* certificate) {
 }
 
 absl::StatusOr<Identity> ParseIdentity(absl::string_view pem, size_t roots) {
-  absl::ConsumePrefix(&pem, kByteOrderMark);
   Identity identity;
   identity.key = KeyIn(pem);
   if (identity.key == nullptr) {
@@ -237,8 +242,7 @@ absl::StatusOr<std::string> ReadSecretFile(const std::string& path,
                                            absl::string_view what,
                                            absl::string_view holds) {
   struct stat file{};
-  DOVETAIL_ASSIGN_OR_RETURN(std::string bytes,
-                            ReadRegularFile(path, what, file));
+  DOVETAIL_ASSIGN_OR_RETURN(std::string bytes, ReadTextFile(path, what, file));
   DOVETAIL_RETURN_IF_ERROR(CheckMode(path, file, holds));
   return bytes;
 }
@@ -246,7 +250,7 @@ absl::StatusOr<std::string> ReadSecretFile(const std::string& path,
 absl::StatusOr<std::string> ReadPublicFile(const std::string& path,
                                            absl::string_view what) {
   struct stat file{};
-  return ReadRegularFile(path, what, file);
+  return ReadTextFile(path, what, file);
 }
 
 std::vector<std::string> IdentityFiles(const std::string& path) {
@@ -264,12 +268,11 @@ absl::StatusOr<Identity> ReadIdentity(const std::string& path) {
   for (const std::string& name : IdentityFiles(path)) {
     struct stat file{};
     DOVETAIL_ASSIGN_OR_RETURN(std::string part,
-                              ReadRegularFile(name, "the identity file", file));
+                              ReadTextFile(name, "the identity file", file));
     const bool secret = absl::StrContains(part, "PRIVATE KEY");
-    absl::StrAppend(&pem, absl::StripPrefix(part, kByteOrderMark), "\n");
+    absl::StrAppend(&pem, part, "\n");
     if (++files > kFilesBeforeRoots) {
-      const auto trusted =
-          CertificatesIn(absl::StripPrefix(part, kByteOrderMark));
+      const auto trusted = CertificatesIn(part);
       if (!trusted.ok() || trusted->empty()) {
         return absl::InvalidArgumentError(
             absl::StrCat(name,

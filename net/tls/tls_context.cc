@@ -6,7 +6,6 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
 #include "crdt/check.h"
-#include "net/byte_order_mark.h"
 #include "net/tls/pem.h"
 
 namespace dovetail::net {
@@ -197,7 +196,7 @@ absl::StatusOr<std::shared_ptr<Trust>> Trust::OpenForWeb(std::string file) {
     if (part.ok() && absl::StrContains(*part, "PRIVATE KEY"))
       part = ReadSecretFile(path, kWhat, "a private key");
     DOVETAIL_RETURN_IF_ERROR(part.status());
-    absl::StrAppend(&pem, absl::StripPrefix(*part, kByteOrderMark), "\n");
+    absl::StrAppend(&pem, *part, "\n");
   }
   auto context = TlsContext::ForWebServer(pem);
   if (!context.ok()) {

@@ -166,7 +166,7 @@ struct ClusterMember {
   # When its certificate ends, in ms since 1970; 0: not known, or there is none.
   identityEndsMs @17 :UInt64;
   excluded @18 :Bool;  # the autopilot drains it, or does not let it join
-  health @19 :HealthReport;  # null: unreachable, or an earlier release
+  health @19 :HealthReport;  # null: unreachable, or not reported yet
 }
 
 # Meanings of these three in net/health_report.h.
@@ -194,10 +194,11 @@ struct HealthReport {
   p99Us @20 :UInt64;
   unreachable @21 :List(UInt64);
   lagging @22 :List(Lag);
-  safety @23 :SafetyReport;  # null before release 0.3.0
-  tokenKeys @24 :TokenKeys;  # null without a web port, and from earlier nodes
+  safety @23 :SafetyReport;
+  tokenKeys @24 :TokenKeys;  # null without a web port
   restoring @25 :Bool;
   schemaFault @26 :Text;
+  redisFault @27 :Text;
 
   struct Lag {
     node @0 :UInt64;
@@ -492,7 +493,7 @@ struct Backup {
   path @0 :Text;  # on the machine of the node
   files @1 :UInt64;
   bytes @2 :UInt64;
-  copies @3 :Data;  # replica/ownership/copies.h; empty before release 0.3.0
+  copies @3 :Data;  # replica/ownership/copies.h
 }
 
 # --- Maintenance: meanings in net/maintenance.h ------------------------------

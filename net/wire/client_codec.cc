@@ -367,7 +367,7 @@ void EncodeList(const replica::ListRequest& request,
   out.setPrefix(AsData(request.prefix));
   if (request.after.has_value()) EncodeObject(*request.after, out.initAfter());
   out.setLimit(request.limit);
-  out.setJson(request.types.Has(crdt::Type::kJson));
+  out.setJson(true);  // for nodes of 0.4.0
   EncodeListBounds(request, out);
   EncodeOptions(options, out.initOptions());
   if (request.session.empty()) return;

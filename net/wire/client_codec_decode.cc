@@ -511,7 +511,6 @@ absl::StatusOr<ListCall> DecodeList(wire::ListRequest::Reader in) {
       DOVETAIL_ASSIGN_OR_RETURN(out.after, DecodeObject(in.getAfter()));
     }
     if (in.getLimit() != 0) out.limit = in.getLimit();
-    out.types.Set(crdt::Type::kJson, in.getJson());
     DOVETAIL_RETURN_IF_ERROR(DecodeListBounds(in, out));
     DOVETAIL_ASSIGN_OR_RETURN(call.options, DecodeOptions(in.getOptions()));
     DOVETAIL_ASSIGN_OR_RETURN(out.session, DecodeListSession(in.getSession()));

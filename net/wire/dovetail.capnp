@@ -14,12 +14,10 @@ using Operations = import "operation.capnp";
 using Admin = import "admin.capnp";
 $Cxx.namespace("dovetail::net::wire");
 
-# The version of what stands here: since 2 nodes have 64-bit ids, and operations
-# may have ids of their clients; since 3 listings may come with a session, and
-# since 4 with a range or an index. A node serves versions
+# The version of what stands here. A node serves versions
 # oldestProtocolVersion..protocolVersion, see HelloReply.
 const protocolVersion :UInt32 = 4;
-const oldestProtocolVersion :UInt32 = 2;
+const oldestProtocolVersion :UInt32 = 4;
 
 # What a connection starts with: the bootstrap capability.
 interface Dovetail {
@@ -96,7 +94,7 @@ struct HelloRequest {
   client @1 :Text;             # name and version, for the node's log
   # Makes the operations of an exactly-once session this client's own: 16 random
   # bytes, from which the session's number follows (net/tls/session_owner.h).
-  # Without rights to check, and at nodes of earlier releases, it is not needed.
+  # Without rights to check, it is not needed.
   sessionSecret @2 :Data;
   # Asks for HelloReply.edge. From then on the node sends a heartbeat (a message
   # with a null root) when that has changed, and each second in which a part of
@@ -113,13 +111,13 @@ struct HelloReply {
   partitions @5 :UInt32;
   epoch @6 :UInt64;  # of the ring that the node goes by
   # Since 1970, by the middle of the clocks that the node knows of. 0: it knows
-  # too few, or is of an earlier release.
+  # too few.
   timeMs @7 :UInt64;
-  edge @8 :EdgeInfo;  # null unless asked for, and from earlier releases
-  ownTimeMs @9 :UInt64;  # by the node's own clock; 0 from earlier releases
-  ordersWrites @10 :Bool;  # as `execute` says; false from earlier releases
+  edge @8 :EdgeInfo;  # null unless asked for
+  ownTimeMs @9 :UInt64;  # by the node's own clock
+  ordersWrites @10 :Bool;  # as `execute` says; false from release 0.4.0
   # The IDs of the cluster and of those restored into it. Empty in a cluster that
-  # is still forming, and from earlier releases.
+  # is still forming, and from release 0.4.0.
   originIds @11 :List(UInt64);
 }
 

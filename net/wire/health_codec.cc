@@ -109,6 +109,8 @@ void EncodeHealth(const HealthReport& report, wire::HealthReport::Builder out) {
   out.setRestoring(report.restoring);
   if (!report.schema_fault.empty())
     out.setSchemaFault(AsText(report.schema_fault));
+  if (!report.redis_fault.empty())
+    out.setRedisFault(AsText(report.redis_fault));
   out.setExpiryHeldBack(report.expiry_held_back);
   out.setTransfers(report.transfers);
   out.setTransfersLeftMs(report.transfers_left_ms);
@@ -147,6 +149,7 @@ absl::StatusOr<HealthReport> DecodeHealth(wire::HealthReport::Reader in) {
   report.quarantined = in.getQuarantined();
   report.restoring = in.getRestoring();
   report.schema_fault = AsString(in.getSchemaFault());
+  report.redis_fault = AsString(in.getRedisFault());
   report.expiry_held_back = in.getExpiryHeldBack();
   report.transfers = in.getTransfers();
   report.transfers_left_ms = in.getTransfersLeftMs();

@@ -71,7 +71,7 @@ struct Options {
   # Only nodes before 0.5.0 read it: `durability` is not said.
   durabilityUnsaid @6 :Bool;
   # Caps the timeout, also that of the bucket or the node: how long the client
-  # will still wait. 0: no cap. Nodes before 0.3.0 ignore it.
+  # will still wait. 0: no cap.
   timeoutMaxMs @7 :UInt32;
   # `wal` is meant. It is the zero of its enum, so a client that sets any other
   # option would otherwise give up durability without knowing.
@@ -113,7 +113,7 @@ struct Operation {
   # again, at any node, takes effect once. It acts on what it carries alone:
   # without a token a removal observes nothing, and a counter's increment
   # carries in its token the session's own entry of that counter as the session
-  # last wrote it. Needs protocol version 2: an older node ignores it.
+  # last wrote it.
   id @3 :OperationId;
   # What the client has seen of the operation's partition; empty: nothing yet.
   # The answer shows all of it, a write comes after it, and the result has a
@@ -124,10 +124,10 @@ struct Operation {
   offline @5 :Data;
   # With `offline`: the write fails with failedPrecondition, and has no effect,
   # unless the coordinator has applied these writes. At most three for each
-  # mutation. A node before 0.3.0 ignores it.
+  # mutation.
   predecessors @6 :List(Predecessor);
   # With `offline`, if the cluster has lost the write; else null. Bytes:
-  # docs/formats.md, "expiring values". A node before 0.3.0 ignores it.
+  # docs/formats.md, "expiring values".
   resent @7 :Data;
 }
 
@@ -347,13 +347,12 @@ struct ListRequest {
   limit @3 :UInt32;  # objects; 0: as many as a node gives at once
   options @4 :Options;  # r and timeoutMs; null: the node's defaults
   # What the client has seen, a token for each partition, at most 1 MiB in all:
-  # the page shows all of it. It adds nothing to the session. Needs protocol
-  # version 3: an older node ignores it. Bytes: docs/formats.md, "session token".
+  # the page shows all of it. It adds nothing to the session.
+  # Bytes: docs/formats.md, "session token".
   session @5 :List(Data);
   ring @6 :RingStamp;  # as in ExecuteRequest
-  json @7 :Bool;  # the client knows that type; otherwise its keys are omitted
-  # Only keys from `start` on, and before `end` unless that is empty. These and
-  # `index` need protocol version 4: an older node ignores them.
+  json @7 :Bool;  # set it: otherwise a node of 0.4.0 omits documents
+  # Only keys from `start` on, and before `end` unless that is empty.
   start @8 :Data;
   end @9 :Data;
   index @10 :IndexScan;  # null: the keys themselves

@@ -198,7 +198,7 @@ struct PeerMessage {
       limit @29 :UInt32;
       digestHigh @30 :UInt64;
       digestLow @31 :UInt64;
-      json @133 :Bool;  # otherwise keys of that type are omitted
+      json @133 :Bool;  # always set: otherwise 0.4.0 omits documents
       # Only with the feature `queries`.
       start @136 :Data;
       end @137 :Data;
@@ -215,7 +215,7 @@ struct PeerMessage {
       ringHigh @120 :UInt64;
       ringLow @121 :UInt64;
       complete @124 :List(UInt16);  # partitions, in order
-      hidJson @134 :Bool;
+      hidJson @134 :Bool;  # unused
       values @139 :List(Data);  # of an index: for each object, as stored
       builtPercent @140 :UInt8;
     }

@@ -305,7 +305,7 @@ struct BodyEncoder {
       Encode(*m.request.after, body.getAfter().initSome());
     }
     body.setLimit(m.request.limit);
-    body.setJson(m.request.types.Has(crdt::Type::kJson));
+    body.setJson(true);  // for peers of 0.4.0
     EncodeListBounds(m.request, body);
     body.setDigestHigh(m.digest.high);
     body.setDigestLow(m.digest.low);
@@ -317,7 +317,6 @@ struct BodyEncoder {
     body.setSame(m.same);
     if (!m.status.ok()) return;
     EncodeRing(m.ring, body);
-    body.setHidJson(m.omitted == crdt::Type::kJson);
     body.setBuiltPercent(static_cast<uint8_t>(m.built_percent));
     const auto fill = [](auto list, const auto& partitions) {
       for (unsigned i = 0; i < list.size(); ++i)
@@ -429,7 +428,7 @@ struct BodyEncoder {
     Encode(m.ticket, body.initTicket());
     body.setFollower(m.follower);
     body.setAsk(AsData(m.ask));
-    body.setJson(m.types.Has(crdt::Type::kJson));
+    body.setJson(true);  // for peers of 0.4.0
   }
   void operator()(const replica::FollowQueryAnswer& m) {
     auto body = out.initFollowAnswer();

@@ -47,7 +47,8 @@ struct PeerHello {
   std::string zone;
   std::string region;
   replica::FeatureSet features = replica::FeatureSet::All();  // it supports
-  bool founder = false;  // replica/cluster/announcements.h
+  bool is_too_old = false;  // it lacks some of kRequiredFeatureBits
+  bool founder = false;     // replica/cluster/announcements.h
   // Of a connection: an earlier one of this process ends once all has come that
   // it sent.
   bool replaces = false;

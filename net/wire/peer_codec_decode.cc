@@ -316,7 +316,6 @@ absl::StatusOr<replica::ListQuery> DecodeListQuery(
                               DecodeObject(in.getAfter().getSome()));
   }
   query.request.limit = in.getLimit();
-  query.request.types.Set(crdt::Type::kJson, in.getJson());
   if (!DecodeListBounds(in, query.request).ok())
     return Malformed("the bounds of a listing are invalid");
   if (query.request.limit == 0) return Malformed("listing limit is 0");
@@ -332,7 +331,6 @@ absl::StatusOr<replica::ListAnswer> DecodeListAnswer(
   answer.same = in.getSame();
   if (!answer.status.ok()) return answer;
   answer.ring = DecodeRing(in);
-  if (in.getHidJson()) answer.omitted = crdt::Type::kJson;
   answer.built_percent = in.getBuiltPercent();
   for (auto [from, to] : {std::pair(in.getUnlisted(), &answer.unlisted),
                           std::pair(in.getComplete(), &answer.complete)}) {

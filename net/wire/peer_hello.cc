@@ -7,38 +7,27 @@
 namespace dovetail::net::peer_parts {
 namespace {
 
-using replica::Feature;
-using HelloIn = peer_wire::Hello::Reader;
 using HelloOut = peer_wire::Hello::Builder;
 
-// The features up to release 0.1.1 have a field each. This list is closed:
-// later ones are bits of `features`.
-struct HelloFlag {
-  Feature feature;
-  bool (HelloIn::*get)() const;
-  void (HelloOut::*set)(bool);
-};
-constexpr HelloFlag kHelloFlags[] = {
-    {Feature::kCompression, &HelloIn::getExpands, &HelloOut::setExpands},
-    {Feature::kActorRetirement, &HelloIn::getAnswersRolls,
-     &HelloOut::setAnswersRolls},
-    {Feature::kSubscriptions, &HelloIn::getAnswersFollows,
-     &HelloOut::setAnswersFollows},
-    {Feature::kPermissions, &HelloIn::getKnowsRights,
-     &HelloOut::setKnowsRights},
-    {Feature::kContextDeltas, &HelloIn::getKnowsAbridged,
-     &HelloOut::setKnowsAbridged},
-    {Feature::kTokenCheckpoints, &HelloIn::getKnowsSeals,
-     &HelloOut::setKnowsSeals},
-    {Feature::kRedis, &HelloIn::getKnowsRedis, &HelloOut::setKnowsRedis},
-    {Feature::kLists, &HelloIn::getKnowsLists, &HelloOut::setKnowsLists},
-    {Feature::kHll, &HelloIn::getKnowsHll, &HelloOut::setKnowsHll},
-    {Feature::kRowSlices, &HelloIn::getKnowsSlices, &HelloOut::setKnowsSlices},
-    {Feature::kWriteAuthors, &HelloIn::getKnowsAuthors,
-     &HelloOut::setKnowsAuthors},
-    {Feature::kClientTags, &HelloIn::getKnowsClients,
-     &HelloOut::setKnowsClients},
-};
+// The first twelve of the required features have a field each, in place of
+// their bits. Peers of 0.4.0 still look at all of them.
+constexpr uint64_t kRequiredBitsInHello =
+    replica::kRequiredFeatureBits & ~uint64_t{0xfff};
+
+void SetRequiredFields(HelloOut out) {
+  out.setExpands(true);
+  out.setAnswersRolls(true);
+  out.setAnswersFollows(true);
+  out.setKnowsRights(true);
+  out.setKnowsAbridged(true);
+  out.setKnowsSeals(true);
+  out.setKnowsRedis(true);
+  out.setKnowsLists(true);
+  out.setKnowsHll(true);
+  out.setKnowsSlices(true);
+  out.setKnowsAuthors(true);
+  out.setKnowsClients(true);
+}
 
 }  // namespace
 
@@ -57,12 +46,9 @@ void EncodeHello(const PeerHello& hello, peer_wire::Hello::Builder out) {
   out.setReplaces(hello.replaces);
   out.setFounder(hello.founder);
   out.setNonce(hello.nonce);
-  replica::FeatureSet later = hello.features;
-  for (const HelloFlag& flag : kHelloFlags) {
-    (out.*flag.set)(hello.features.Has(flag.feature));
-    later = later.Without({flag.feature});
-  }
-  out.setFeatures(later.bits());
+  SetRequiredFields(out);
+  out.setFeatures(hello.features.bits() |
+                  (hello.is_too_old ? 0 : kRequiredBitsInHello));
 }
 
 absl::StatusOr<PeerHello> DecodeHello(peer_wire::Hello::Reader in) {
@@ -97,9 +83,7 @@ absl::StatusOr<PeerHello> DecodeHello(peer_wire::Hello::Reader in) {
   hello.founder = in.getFounder();
   hello.nonce = in.getNonce();
   hello.features = replica::FeatureSet::FromBits(in.getFeatures());
-  for (const HelloFlag& flag : kHelloFlags) {
-    if ((in.*flag.get)()) hello.features.Add({flag.feature});
-  }
+  hello.is_too_old = (kRequiredBitsInHello & ~in.getFeatures()) != 0;
   return hello;
 }
 

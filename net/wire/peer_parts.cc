@@ -128,7 +128,6 @@ absl::StatusOr<replica::FollowQuery> DecodeFollowQuery(
   replica::FollowQuery query;
   DOVETAIL_ASSIGN_OR_RETURN(query.ticket, DecodeTicket(in.getTicket()));
   query.follower = in.getFollower();
-  query.types.Set(crdt::Type::kJson, in.getJson());
   DOVETAIL_ASSIGN_OR_RETURN(
       query.ask, DecodeBytes(in.getAsk(), "a call", replica::kFollowBytesMax));
   return query;

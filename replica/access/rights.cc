@@ -113,7 +113,7 @@ bool IsNamedSet(const std::vector<RightsRule>& rules, absl::string_view bucket,
   });
 }
 
-bool NeedsSharing(const RightsPlace& place) {
+bool IsSharingRule(const RightsPlace& place) {
   return IsAboutUsers(place) && HasTagWildcard(place.prefix);
 }
 

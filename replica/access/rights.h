@@ -59,8 +59,8 @@ struct RightsPlace {
   friend auto operator<=>(const RightsPlace&, const RightsPlace&) = default;
 };
 bool IsAboutUsers(const RightsPlace& place);
-// Whether it needs Feature::kSharing.
-bool NeedsSharing(const RightsPlace& place);
+// Whether it is a rule for end users with $* in its prefix.
+bool IsSharingRule(const RightsPlace& place);
 // Errors: InvalidArgument (nobody that rules are about), ResourceExhausted.
 absl::Status CheckRightsPlace(const RightsPlace& place);
 

@@ -234,7 +234,7 @@ absl::Status CheckAdmission(const std::string& who,
 
 std::vector<std::string> FaultsOfRules(const std::vector<RightsRule>& rules) {
   std::vector<RightsRule> by_tag;
-  std::ranges::copy_if(rules, back_inserter(by_tag), NeedsSharing,
+  std::ranges::copy_if(rules, back_inserter(by_tag), IsSharingRule,
                        &RightsRule::place);
   std::vector<std::string> faults;
   for (const RightsRule& rule : by_tag) {

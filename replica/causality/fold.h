@@ -4,7 +4,6 @@
 // stands for on disk (partition/fold_table.h).
 //
 // Its actor is the process that made it, and its counter lies above 2^62.
-// Clients of earlier releases take it for a seal (seal.h).
 #ifndef DOVETAIL_REPLICA_CAUSALITY_FOLD_H_
 #define DOVETAIL_REPLICA_CAUSALITY_FOLD_H_
 

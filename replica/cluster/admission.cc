@@ -13,8 +13,8 @@ bool IsAlone(const Applicant& node) {
   return node.config.ring->ring().members.size() == 1 && Lists(node, node);
 }
 
-// A cluster that was created with an origin never had members of an earlier
-// release, so such a node cannot know a ring that this cluster does not.
+// A cluster that was created with an origin never had members that predate
+// origins, so such a node cannot know a ring that this cluster does not.
 bool Predates(const Applicant& old, const Applicant& young) {
   const ClusterConfig& config = young.config;
   return config.origin && !config.origin->by_upgrade() && !old.founder &&

@@ -63,17 +63,10 @@ absl::Status Announcements::CheckSupported(
   return absl::FailedPreconditionError(absl::StrJoin(reasons, "; "));
 }
 
-bool Announcements::AllHave(Feature feature) const {
-  return std::ranges::all_of(by_node_, [feature](const auto& entry) {
-    return entry.second.features.Has(feature);
-  });
-}
-
 bool Announcements::IsExistingCluster(const RingSpec& ring) const {
   return std::ranges::any_of(ring.members, [&](const RingMember& member) {
     const auto announced = Of(member.id);
-    return announced &&
-           !(announced->founder && announced->features.Has(Feature::kOrigin));
+    return announced && !announced->founder;
   });
 }
 
@@ -87,15 +80,10 @@ OriginIds Announcements::OriginIdsOf(const RingSpec& ring) const {
   return ids;
 }
 
-FeatureSet Announcements::FoundingFeatures(const RingSpec& ring) const {
-  if (IsExistingCluster(ring)) return {};
-  FeatureSet features = kDefaultFeatures;
-  features.Add(kAutomaticFeatures);
-  for (const RingMember& member : ring.members) {
-    if (!Of(member.id)) return {};
-    features = features.Without(MissingAt(member.id, features));
-  }
-  return features;
+bool Announcements::KnowsDisksOf(const RingSpec& ring) const {
+  return std::ranges::all_of(ring.members, [this](const RingMember& member) {
+    return Of(member.id).value_or(Announcement()).nonce != 0;
+  });
 }
 
 void Announcements::AppendTo(crdt::Writer& out) const {

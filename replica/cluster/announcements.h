@@ -27,8 +27,6 @@ struct Announcement {
   uint64_t nonce = 0;  // its DiskId; 0: none
   // Of this node alone, and not sent: ClusterOrigin::replicas_goal.
   uint8_t replicas_goal = 0;
-  // Likewise, and not stored: it started with data, but with no write times.
-  bool has_undated_data = false;
   friend bool operator==(const Announcement&, const Announcement&) = default;
 };
 
@@ -50,14 +48,10 @@ class Announcements {
   absl::Status CheckSupported(FeatureSet features,
                               const std::map<NodeId, std::string>& nodes) const;
 
-  // Whether all nodes that were heard from support `feature`.
-  bool AllHave(Feature feature) const;
   // Whether `ring` is known to belong to a cluster that existed before.
   bool IsExistingCluster(const RingSpec& ring) const;
-  // The default and automatic features that all members of a new cluster
-  // support. Empty until all have been heard from, and in an existing cluster.
-  FeatureSet FoundingFeatures(const RingSpec& ring) const;
-
+  // Whether all its members have announced their disks.
+  bool KnowsDisksOf(const RingSpec& ring) const;
   // The nonces of the first few members.
   OriginIds OriginIdsOf(const RingSpec& ring) const;
 

@@ -156,7 +156,8 @@ AutopilotSurvey Surveyor::Run() && {
     Wait("minority", DescribeMinority(cluster_, quorum));
   } else if (!cluster_.config.ring->voted()) {
     // A lone node keeps its first ring, so that it can still join a cluster.
-    if (cluster_.nodes.size() > 1) Offer({});
+    // Without an origin, a long history of rings would let other clusters in.
+    if (cluster_.nodes.size() > 1 && cluster_.config.origin) Offer({});
   } else {
     if (settings_.on) survey_.wait = FindSuspension(cluster_);
     survey_.suspended = !settings_.on || survey_.wait;
@@ -274,7 +275,7 @@ void Surveyor::Offer(const AutopilotStep& step) {
 }  // namespace
 
 std::string AutopilotStep::Describe(const ClusterSnapshot& cluster) const {
-  if (!cluster.config.ring->voted()) return "enabling votes";
+  if (!cluster.config.ring->voted()) return "voting on the first ring";
   std::vector<NodeId> wiped;
   for (const auto& [id, node] : cluster.nodes) {
     if (node.new_disk) wiped.push_back(id);

@@ -43,12 +43,6 @@ bool BucketTable::Has(const std::string& bucket) const {
   return at != records_.end() && at->first.first == bucket;
 }
 
-bool BucketTable::Mentions(BucketProperty property) const {
-  return std::ranges::any_of(records_, [property](const auto& record) {
-    return record.second.contains(property);
-  });
-}
-
 size_t BucketTable::size() const {
   size_t count = 0;
   const std::string* last = nullptr;

@@ -69,8 +69,6 @@ class BucketTable {
   size_t Merge(const BucketTable& theirs);
 
   bool Has(const std::string& bucket) const;
-  // Also if it was taken back, which an earlier release cannot decode either.
-  bool Mentions(BucketProperty property) const;
   std::map<std::string, BucketInfo> All() const;
   size_t size() const;  // buckets
   // Nothing was ever in it.

@@ -1,15 +1,25 @@
 #include "replica/cluster/cluster.h"
 
 #include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
 #include <utility>
+#include <vector>
 
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_format.h"
 #include "absl/strings/str_join.h"
+#include "absl/strings/str_split.h"
 #include "crdt/check.h"
 #include "crdt/hooks.h"
 #include "crdt/json/schema.h"
 #include "crdt/text.h"
 #include "replica/hash.h"
+#include "replica/migration/earlier_config.h"
 #include "replica/schema/schema_patterns.h"
 
 namespace dovetail::replica {
@@ -19,6 +29,11 @@ bool IsGone(const Member* member) {
   return member != nullptr && (member->state == MemberState::kDead ||
                                member->state == MemberState::kLeft);
 }
+
+constexpr absl::string_view kData = "holds";
+constexpr absl::string_view kNoData = "empty";
+constexpr absl::string_view kSettled = "settled";
+constexpr absl::string_view kStranded = "stranded";
 
 }  // namespace
 
@@ -165,8 +180,7 @@ void Cluster::MergeConfig(const ClusterConfig& theirs,
 }
 
 void Cluster::SendVote(NodeId to, std::string bytes) {
-  if (linked_.contains(to) &&
-      announced_.MissingAt(to, {Feature::kVotes}).empty())
+  if (linked_.contains(to))
     messages_.push_back({to, Kind::kVote, std::move(bytes)});
 }
 
@@ -214,10 +228,8 @@ void Cluster::HandleClientRing(const RingStamp& stamp, absl::Duration now) {
 
 void Cluster::SendConfig(NodeId to, absl::Duration now) {
   Talk& talk = talks_[to];
-  // It has to decode it, and to check for itself that this is its cluster.
-  FeatureSet needed = told_features_;
-  if (!talk.admitted) needed.Add({Feature::kOrigin});
-  if (talk.hello && !needed.Without(talk.hello->features).empty()) return;
+  if (talk.hello && !config_.features.Without(talk.hello->features).empty())
+    return;  // it could not decode it
   if (talk.sent == config_digest_ && now < talk.sent_at + kConfigRetry) return;
   talk.sent = config_digest_;
   talk.sent_at = now;
@@ -260,8 +272,6 @@ void Cluster::HandleLoad(NodeId from, NodeLoad load, absl::Duration now) {
 const NodeLoad& Cluster::SetOwnLoad(NodeLoad load, absl::Duration now) {
   load.epoch = config_.epoch();
   load.weight = voting_.options().weight;
-  if (!told_features_.Has(Feature::kVotes))
-    load.disk_bytes = load.disk_free_bytes = load.weight = 0;
   const NodeId self = membership_.self().info.id;
   loads_.Heard(self, std::move(load), now);
   return loads_.Of(self)->load;
@@ -273,7 +283,7 @@ void Cluster::HandleTimers(absl::Duration now) {
     if (talk.connected && !talk.admitted) AskForConfig(peer, 0, now);
   }
   Drain(now);
-  EnableAutomaticFeatures(now);
+  if (Advance()) OnChanged(/*new_ring=*/false, std::nullopt, now);
   voting_.HandleTimers(now);
 }
 
@@ -420,36 +430,13 @@ void Cluster::RecordHello(NodeId peer, absl::Duration now) {
   if (!hello || announced_.Of(peer) == hello) return;
   announced_.Record(peer, *hello);
   unsaved_ = true;
-  if (UpdateFounding()) OnChanged(/*new_ring=*/false, std::nullopt, now);
-  TellFeatures();
-}
-
-bool Cluster::UpdateFounding() {
-  Announcement own = *announced_.Of(process_.node);
-  if (!own.founder || config_.origin) return false;
-  const RingSpec& ring = config_.ring->ring();
-  own.founder = !announced_.IsExistingCluster(ring);
-  announced_.Record(process_.node, own);
-  const FeatureSet features = announced_.FoundingFeatures(ring);
-  if (features.empty()) return false;
-  CreateOrigin(std::max<uint32_t>(ring.replicas, own.replicas_goal));
-  EnableFeatures(config_, features);
-  voting_.OnFounded(config_);
-  return true;
-}
-
-void Cluster::CreateOrigin(uint32_t replicas_goal) {
-  config_.origin = {announced_.OriginIdsOf(config_.ring->ring()),
-                    FirstRingDigest(config_), replicas_goal};
+  if (Advance()) OnChanged(/*new_ring=*/false, std::nullopt, now);
 }
 
 // --- The configuration ------------------------------------------------------
 
 void Cluster::OnChanged(bool new_ring, std::optional<NodeId> but,
                         absl::Duration now) {
-  UpdateFounding();
-  encoded_ = EncodeClusterConfig(config_);
-  config_digest_ = {config_.epoch(), HashBytes(encoded_)};
   unsaved_ = true;
   if (new_ring) {
     const std::optional<RingBefore>& before = config_.ring->before();
@@ -460,8 +447,11 @@ void Cluster::OnChanged(bool new_ring, std::optional<NodeId> but,
     settled_ = ring_before_ == nullptr;
     TellRing();
   }
+  Advance();
+  encoded_ = EncodeClusterConfig(config_);
+  config_digest_ = {config_.epoch(), HashBytes(encoded_)};
   settings_.Notify(config_, events_);
-  TellFeatures();
+  TellFlags();
   membership_.SetConfig(config_digest_, now);
   std::vector<NodeId> peers(linked_.begin(), linked_.end());
   if (but.has_value()) std::erase(peers, *but);
@@ -514,20 +504,10 @@ absl::Status Cluster::ChangeBucket(const BucketChange& change, uint64_t wall_ms,
   return absl::OkStatus();
 }
 
-namespace {
-
-bool IsEnabledFor(const IndexDefinition& index, FeatureSet features) {
-  return !index.has_wildcard() || features.Has(Feature::kIndexWildcards);
-}
-
-}  // namespace
-
 absl::Status Cluster::ChangeIndex(const IndexRequest& request, uint64_t wall_ms,
                                   absl::Duration now) {
   if (request.change == IndexChange::kNone) return absl::OkStatus();
-  if (!told_features_.Has(Feature::kQueries)) return NotEnabledYet("indexes");
-  if (!IsEnabledFor(request.index, told_features_))
-    return NotEnabledYet("indexes with ~*");
+  if (!config_.complete) return NeedsCompleteConfig("indexes");
   IndexTable& table = config_.indexes;
   DOVETAIL_RETURN_IF_ERROR(
       request.change == IndexChange::kDrop
@@ -540,7 +520,7 @@ absl::Status Cluster::ChangeIndex(const IndexRequest& request, uint64_t wall_ms,
 absl::Status Cluster::ChangeSchema(const SchemaRequest& request,
                                    uint64_t wall_ms, absl::Duration now) {
   if (request.change == SchemaChange::kNone) return absl::OkStatus();
-  if (!told_features_.Has(Feature::kSchemas)) return NotEnabledYet("schemas");
+  if (!config_.complete) return NeedsCompleteConfig("schemas");
   SchemaTable& table = config_.schemas;
   if (request.change == SchemaChange::kDrop) {
     DOVETAIL_RETURN_IF_ERROR(table.Drop(request.schema));
@@ -556,13 +536,8 @@ absl::Status Cluster::ChangeSchema(const SchemaRequest& request,
 
 absl::Status Cluster::ChangeRights(const RightsChange& change, uint64_t wall_ms,
                                    absl::Duration now) {
-  if (IsAboutUsers(change.place) && !told_features_.Has(Feature::kUsers))
-    return NotEnabledYet("rules for end users");
-  if (NeedsSharing(change.place) && !told_features_.Has(Feature::kSharing))
-    return NotEnabledYet("rules with $*");
-  if (change.give && HasBackup(change.rights) &&
-      !told_features_.Has(Feature::kBackupPermission))
-    return NotEnabledYet("rules with `backup`");
+  if (IsAboutUsers(change.place) && !config_.complete)
+    return NeedsCompleteConfig("rules for end users");
   if (change.lasts_ms != 0)
     DOVETAIL_RETURN_IF_ERROR(CheckSupported({Feature::kProtocol5}));
   DOVETAIL_RETURN_IF_ERROR(config_.rights.Change(
@@ -571,23 +546,224 @@ absl::Status Cluster::ChangeRights(const RightsChange& change, uint64_t wall_ms,
   return absl::OkStatus();
 }
 
-void Cluster::Restore(const ClusterConfig& backup, absl::Duration now) {
+absl::Status Cluster::Restore(const ClusterConfig& backup, absl::Duration now) {
+  if (!config_.complete) return NeedsCompleteConfig("restores");
   config_.buckets.Merge(backup.buckets);
   config_.rights.Restore(backup.rights);
-  const auto is_enabled = [this](const IndexDefinition& index) {
-    return IsEnabledFor(index, told_features_);
-  };
-  if (told_features_.Has(Feature::kQueries) &&
-      std::ranges::all_of(backup.indexes.All(), is_enabled))
-    config_.indexes.Merge(backup.indexes);
-  if (told_features_.Has(Feature::kSchemas))
-    config_.schemas.Merge(backup.schemas);
+  config_.indexes.Merge(backup.indexes);
+  config_.schemas.Merge(backup.schemas);
   if (config_.origin && backup.origin &&
       !Overlap(config_.origin->ids, backup.origin->ids)) {
     AddOriginIds(config_.origin->restored, backup.origin->ids);
     AddOriginIds(config_.origin->restored, backup.origin->restored);
   }
   OnChanged(/*new_ring=*/false, std::nullopt, now);
+  return absl::OkStatus();
+}
+
+// --- Founding and features ---
+
+bool Cluster::Advance() {
+  const bool is_founded = UpdateFounding();
+  if (!config_.complete || config_.features == FeatureSet::All() ||
+      !CheckSupported(FeatureSet::All()).ok())
+    return is_founded;
+  config_.features = FeatureSet::All();
+  return true;
+}
+
+bool Cluster::UpdateFounding() {
+  if (config_.origin) return false;
+  const RingSpec& ring = ring_->spec();
+  Announcement own = *announced_.Of(process_.node);
+  own.founder = own.founder && !announced_.IsExistingCluster(ring);
+  announced_.Record(process_.node, own);
+  const bool was_complete = config_.complete;
+  const bool predates_origins =
+      migration::PredatesOrigins(config_.origin.has_value(), own.founder);
+  config_.complete |= predates_origins;
+  // Origins from different rings might not overlap, and their nodes would
+  // refuse each other for good. Members that are connected have the same ring.
+  if (!announced_.KnowsDisksOf(ring) ||
+      (predates_origins && !UnreachableMembers().empty()))
+    return config_.complete != was_complete;
+  config_.complete = true;
+  CreateOrigin(predates_origins
+                   ? 0
+                   : std::max<uint32_t>(ring.replicas, own.replicas_goal));
+  if (!predates_origins) voting_.OnFounded(config_);
+  return true;
+}
+
+void Cluster::CreateOrigin(uint32_t replicas_goal) {
+  config_.origin = {announced_.OriginIdsOf(ring_->spec()),
+                    FirstRingDigest(config_), replicas_goal};
+}
+
+std::vector<std::string> Cluster::UnreachableMembers() const {
+  std::vector<std::string> names;
+  for (const RingMember& member : ring_->spec().members) {
+    if (member.id != process_.node && !IsReachable(member.id))
+      names.push_back(crdt::Word(member.name));
+  }
+  return names;
+}
+
+absl::Status Cluster::CheckUpgraded() const {
+  const std::vector<std::string> unreachable = UnreachableMembers();
+  if (config_.origin && (config_.complete || unreachable.empty()))
+    return CheckSupported(FeatureSet::All());
+  return absl::FailedPreconditionError(
+      absl::StrCat("the members have not all met yet",
+                   unreachable.empty() ? "" : "; start or remove ",
+                   absl::StrJoin(unreachable, ", ")));
+}
+
+void Cluster::EnableRedis(absl::Duration now) {
+  if (!std::exchange(config_.redis, true))
+    OnChanged(/*new_ring=*/false, std::nullopt, now);
+}
+
+absl::Status Cluster::CheckSupported(FeatureSet features) const {
+  std::map<NodeId, std::string> nodes;
+  for (const NodeId node : reachable_) nodes[node] = NameOf(node);
+  for (const RingMember& member : ring_->spec().members) {
+    nodes[member.id] = NameOf(member.id);
+  }
+  // Previous owners still have data to transfer.
+  if (!settled_) {
+    const std::vector<NodeId>& gone = config_.ring->before()->gone;
+    for (const RingMember& member : ring_before_->spec().members) {
+      if (std::binary_search(gone.begin(), gone.end(), member.id)) continue;
+      nodes[member.id] = crdt::Word(member.name);
+    }
+  }
+  return announced_.CheckSupported(features.Without(config_.features), nodes);
+}
+
+FeatureSet Cluster::MissingAt(NodeId node) const {
+  return announced_.MissingAt(node, config_.features);
+}
+
+absl::Status Cluster::CheckCompatible(NodeId node,
+                                      const std::string& name) const {
+  const FeatureSet missing = MissingAt(node);
+  if (missing.empty()) return absl::OkStatus();
+  return absl::FailedPreconditionError(UnsupportedBy(name, missing));
+}
+
+void Cluster::TellFlags() {
+  const ClusterFlags before = std::exchange(told_flags_, config_.flags());
+  if (before == told_flags_) return;
+  events_.push_back(ClusterEvent::NewFlags{told_flags_});
+  if (before.features == config_.features) return;
+  Log(absl::StrCat("cluster features enabled: ",
+                   absl::StrJoin(config_.features.Names(), ", ")));
+  for (const NodeId node : linked_) UpdateReach(node);
+}
+
+// "holds", or "empty", and of which ring how many partitions are incomplete:
+// " EPOCH DIGEST COUNT", and " settled" or " stranded".
+std::string EncodeHoldings(const Holdings& holdings) {
+  std::string bytes =
+      absl::StrFormat("%s %d %016x%016x %d", holdings.data ? kData : kNoData,
+                      holdings.ring.epoch, holdings.ring.digest.high,
+                      holdings.ring.digest.low, holdings.incomplete);
+  if (holdings.settled) absl::StrAppend(&bytes, " ", kSettled);
+  if (holdings.stranded) absl::StrAppend(&bytes, " ", kStranded);
+  return bytes;
+}
+
+std::optional<Holdings> HoldingsOf(const MemberInfo& info) {
+  const std::vector<absl::string_view> words =
+      absl::StrSplit(info.payload, ' ');
+  Holdings holdings;
+  holdings.data = words[0] == kData;
+  if (!holdings.data && words[0] != kNoData) return std::nullopt;
+  constexpr size_t kHalf = 16;
+  holdings.settled = words.size() == 5 && words[4] == kSettled;
+  holdings.stranded = words.size() == 5 && words[4] == kStranded;
+  if ((words.size() != 4 && !holdings.settled && !holdings.stranded) ||
+      words[2].size() != 2 * kHalf ||
+      !absl::SimpleAtoi(words[1], &holdings.ring.epoch) ||
+      !absl::SimpleHexAtoi(words[2].substr(0, kHalf),
+                           &holdings.ring.digest.high) ||
+      !absl::SimpleHexAtoi(words[2].substr(kHalf), &holdings.ring.digest.low) ||
+      !absl::SimpleAtoi(words[3], &holdings.incomplete)) {
+    return std::nullopt;
+  }
+  return holdings;
+}
+
+// --- Transfers ---
+// Nodes gossip how many of their partitions are still incomplete, and under
+// which ring. Once all owners have reported none, the previous ring is dropped.
+// Nodes gossip that fact too, for those that start while some owners are down.
+
+void Cluster::SetHoldings(Holdings holdings, absl::Duration now) {
+  if (!voting_.IsDiskAdmitted()) holdings.ring = EpochOnly(holdings.ring);
+  holdings.settled = settled_ && holdings.ring == ring_stamp();
+  holdings.stranded &= !settled_;
+  MemberInfo info = membership_.self().info;
+  std::string payload = EncodeHoldings(holdings);
+  if (info.payload == payload) return;
+  info.payload = std::move(payload);
+  membership_.SetSelfInfo(std::move(info), now);
+  Drain(now);
+  UpdateSettled();
+}
+
+void Cluster::SetHoldsData(bool holds, absl::Duration now) {
+  SetHoldings({holds, ring_stamp(), 0, false}, now);
+}
+
+std::optional<Holdings> Cluster::SaidOf(const RingMember& member) const {
+  const auto known = membership_.members().find(member.id);
+  if (known == membership_.members().end()) return std::nullopt;
+  const std::optional<Holdings> said = HoldingsOf(known->second.info);
+  if (!said || said->ring != ring_stamp()) return std::nullopt;
+  return said;
+}
+
+void Cluster::TellRing() {
+  ClusterEvent::NewRing event{
+      ring_, config_.ring->lineage(), nullptr, {}, config_.ring->voted()};
+  if (!settled_) {
+    event.before = ring_before_;
+    event.gone = config_.ring->before()->gone;
+  }
+  events_.push_back(std::move(event));
+}
+
+void Cluster::UpdateSettled() {
+  if (settled_) return;
+  // This node's own word first: it may have lost its disk since all said so.
+  const RingMember* self = ring_->Find(membership_.self().info.id);
+  if (self != nullptr && self->weight > 0) {
+    const std::optional<Holdings> mine = SaidOf(*self);
+    if (!mine || mine->incomplete > 0) return;
+  }
+  bool all = true;
+  bool told = config_.ring_settled;
+  for (const RingMember& member : ring_->spec().members) {
+    const std::optional<Holdings> said = SaidOf(member);
+    told = told || (said && said->settled);
+    if (member.weight == 0) continue;  // it owns nothing
+    all = all && said && said->incomplete == 0;
+  }
+  if (!all && !told) return;
+  DOVETAIL_MARK("cluster: all owners are complete");
+  settled_ = true;
+  Log(absl::StrCat("all replicas in the ring of epoch ", config_.epoch(),
+                   " are complete"));
+  TellRing();
+}
+
+AwaitedOwners Cluster::Awaited() const {
+  if (settled_) return {};
+  return FindAwaitedOwners(
+      *ring_before_, *ring_, config_.ring->before()->gone,
+      [this](NodeId id) { return id == process_.node || IsReachable(id); });
 }
 
 }  // namespace dovetail::replica

@@ -49,7 +49,6 @@
 #include "replica/cluster/changes.h"
 #include "replica/cluster/cluster_config.h"
 #include "replica/cluster/cluster_events.h"
-#include "replica/cluster/enabled_features.h"
 #include "replica/cluster/membership.h"
 #include "replica/cluster/ring.h"
 #include "replica/cluster/ring_plan.h"
@@ -93,8 +92,6 @@ struct Holdings {
 std::string EncodeHoldings(const Holdings& holdings);
 // Absent: it has said nothing yet, or what nobody understands.
 std::optional<Holdings> HoldingsOf(const MemberInfo& info);
-// Whether the node has said that it holds data.
-bool HoldsData(const MemberInfo& info);
 
 class Cluster {
  public:
@@ -164,19 +161,13 @@ class Cluster {
   absl::Status StageNamed(const NamedChange& change, absl::Duration now);
   // Takes back all that is staged.
   void Abort(absl::Duration now);
-  // With votes, a forced commit needs no staged change: it accepts lost disks.
+  // A forced commit needs no staged change: it accepts lost disks.
   absl::StatusOr<Plan> MakePlan(CommitRule rule = CommitRule::kSafe) const;
-  // Commits what is staged. `base_epoch`: of the plan that was looked at, 0 if
-  // none was. FailedPrecondition: the ring has changed since; or there is data,
-  // and partitions are still on their way by the ring that there is: what a
-  // quorum of its new owners holds might not be all. `force`: for all that.
+  // Proposes a ring with what is staged (Voting::Commit). `base_epoch`: of the
+  // plan that was looked at, 0 if none was. Errors: FailedPrecondition, if the
+  // ring has changed since, or `rule` does not allow it.
   absl::Status Commit(uint64_t base_epoch, absl::Duration now,
-                      bool force = false) {
-    return Commit(base_epoch, now,
-                  force ? CommitRule::kForce : CommitRule::kSafe);
-  }
-  // With votes, OK means that the ring is proposed (Voting::Commit).
-  absl::Status Commit(uint64_t base_epoch, absl::Duration now, CommitRule rule);
+                      CommitRule rule = CommitRule::kSafe);
   Voting& voting() { return voting_; }
   const Voting& voting() const { return voting_; }
   // `wall_ms`: of this node's clock; orders changes that were made apart.
@@ -184,11 +175,10 @@ class Cluster {
   absl::Status ChangeBucket(const BucketChange& change, uint64_t wall_ms,
                             absl::Duration now);
 
-  // Errors: of IndexTable; FailedPrecondition without kQueries.
+  // Errors: of IndexTable; of NeedsCompleteConfig.
   absl::Status ChangeIndex(const IndexRequest& request, uint64_t wall_ms,
                            absl::Duration now);
-  // Errors: of CheckNewSchema and SchemaTable; FailedPrecondition before
-  // Feature::kSchemas.
+  // Errors: of CheckNewSchema and SchemaTable; of NeedsCompleteConfig.
   absl::Status ChangeSchema(const SchemaRequest& request, uint64_t wall_ms,
                             absl::Duration now);
 
@@ -201,17 +191,24 @@ class Cluster {
 
   // Merges the permissions, bucket properties and indexes of a backup; later
   // changes win. If it has an origin, the edges of that cluster are accepted
-  // from now on.
-  void Restore(const ClusterConfig& backup, absl::Duration now);
+  // from now on. Errors: of NeedsCompleteConfig.
+  absl::Status Restore(const ClusterConfig& backup, absl::Duration now);
 
   // For the whole cluster. `wall_ms`: as above.
   void PauseTransfers(bool paused, uint64_t wall_ms, absl::Duration now);
   // As RestoreTable::Set.
   absl::Status MarkRestore(const std::string& of_cluster, bool unfinished,
                            uint64_t wall_ms, absl::Duration now);
-  // For the whole cluster, permanently. Requires for kRedis: its databases are
-  // empty. Errors: of CheckSupported; nothing has changed.
-  absl::Status Enable(FeatureSet features, absl::Duration now);
+  // For the whole cluster, permanently. Requires: its databases are empty.
+  void EnableRedis(absl::Duration now);
+  // Joins `theirs` into the configuration, and tells the other nodes but
+  // `from`. Requires: it is of this cluster.
+  void MergeConfig(const ClusterConfig& theirs, std::optional<NodeId> from,
+                   absl::Duration now);
+  // Whether the cluster has an origin and all features of this release, which
+  // it gets by itself. Errors: FailedPrecondition, which says what it waits
+  // for.
+  absl::Status CheckUpgraded() const;
   // Whether `features` are enabled, or announced by all members and all
   // connected nodes. Errors: FailedPrecondition, which names the other nodes.
   absl::Status CheckSupported(FeatureSet features) const;
@@ -241,9 +238,6 @@ class Cluster {
   Applicant applicant() const;
   // A founder that has not met all the others yet.
   bool provisional() const { return !config_.origin && applicant().founder; }
-  // Such a node may instead have lost its disk in a cluster that has
-  // Feature::kWriteTimes, and its writes then need them.
-  bool PresumesWriteTimes() const;
   AwaitedOwners Awaited() const;
   // The epoch that `node` said last it goes by; 0: nothing heard.
   uint64_t EpochOf(NodeId node) const;
@@ -280,15 +274,16 @@ class Cluster {
   void UpdateReach(NodeId node);
   void MeetConfig(NodeId from, const ConfigDigest& theirs, absl::Duration now);
   absl::StatusOr<ClusterConfig> DecodeConfig(absl::string_view bytes) const;
-  void MergeConfig(const ClusterConfig& theirs, std::optional<NodeId> from,
-                   absl::Duration now);
   void SendVote(NodeId to, std::string bytes);
   void OnChanged(bool new_ring, std::optional<NodeId> but, absl::Duration now);
-  void TellFeatures();
-  void EnableAutomaticFeatures(absl::Duration now);
-  // Resigns as a founder, or gives a new cluster its origin and features.
-  // Returns whether config_ has changed.
+  void TellFlags();
+  // Takes the steps that need no operator: founding the cluster, converting one
+  // of an earlier release, and enabling features. Returns whether config_ has
+  // changed.
+  bool Advance();
   bool UpdateFounding();
+  // The members of the ring to which this node has no working link.
+  std::vector<std::string> UnreachableMembers() const;
   // The enabled features that `node` is known not to support.
   FeatureSet MissingAt(NodeId node) const;
   absl::Status CheckCompatible(NodeId node, const std::string& name) const;
@@ -307,7 +302,6 @@ class Cluster {
   void UpdateSettled();
   // What it has said about this ring; absent if nothing.
   std::optional<Holdings> SaidOf(const RingMember& member) const;
-  absl::Status CheckTransfers() const;
   // Of the next change of a table that has seen these.
   StampAuthor AuthorFor(const SeenStamps& seen) const;
   std::string NameOf(NodeId node) const;
@@ -335,8 +329,7 @@ class Cluster {
   std::map<NodeId, Talk> talks_;
   LoadTable loads_;
   SettingsNotifier settings_;
-  FeatureSet told_features_;
-  bool told_presumption_ = false;
+  ClusterFlags told_flags_;
   bool unsaved_ = false;
   std::vector<ClusterEvent::Any> events_;
   std::vector<ClusterEnvelope> messages_;

@@ -10,6 +10,7 @@
 #include "crdt/check.h"
 #include "replica/cluster/config_fields.h"
 #include "replica/hash.h"
+#include "replica/migration/earlier_config.h"
 
 namespace dovetail::replica {
 namespace {
@@ -18,18 +19,31 @@ namespace {
 constexpr uint8_t kNoRing = 0;
 constexpr uint8_t kRingAlone = 1;
 constexpr uint8_t kRingAndBefore = 2;
-// One of them may stand before these.
-constexpr uint8_t kOpenedForRedis = 0x52;  // plus its Additions
-// Before all of these, if they are in use.
+// Before these and migration::kRedisTag, if they are in use.
 constexpr uint8_t kOriginTag = 0x4f;
 constexpr uint8_t kFeatureSets = 0x46;
 
-FeatureSet ReadFeatures(crdt::Reader& in) {
-  const uint64_t bits = in.Varint();
-  const FeatureSet features = FeatureSet::FromBits(bits);
-  if (features.bits() != bits)
+// Feature bits that say which sections follow. Gossip compares a hash of the
+// bytes, so a configuration has the bits that release 0.4.0 would give it.
+constexpr uint64_t kVotingBit = uint64_t{1} << 18;
+constexpr uint64_t kIndexesBit = uint64_t{1} << 29;
+constexpr uint64_t kRestoresBit = uint64_t{1} << 33;
+constexpr uint64_t kSchemasBit = uint64_t{1} << 38;
+
+uint64_t FeatureBitsOf(const ClusterConfig& config) {
+  const bool has_voting = config.complete || !config.autopilot.unused() ||
+                          (config.ring && config.ring->voted());
+  return config.features.bits() | (has_voting ? kVotingBit : 0) |
+         (config.complete ? migration::kDefaultFeatureBits : 0);
+}
+
+uint64_t ReadFeatureBits(crdt::Reader& in) {
+  uint64_t bits = in.Varint();
+  bits |= in.Varint();
+  if (bits == 0) in.Fail("empty feature sets");
+  if ((bits & ~kRequiredFeatureBits & ~FeatureSet::All().bits()) != 0)
     in.Fail("it enables features of a later release");
-  return features;
+  return bits;
 }
 
 void AppendVoting(crdt::Writer& out, const ClusterConfig& config) {
@@ -279,10 +293,7 @@ ConfigMerge Merge(ClusterConfig& mine, const ClusterConfig& theirs) {
   result.buckets_dropped = mine.buckets.Merge(theirs.buckets);
   result.changed |= mine.buckets != buckets;
   if (theirs.redis && !mine.redis) mine.redis = result.changed = true;
-  if (mine.additions < theirs.additions) {
-    mine.additions = theirs.additions;
-    result.changed = true;
-  }
+  if (theirs.complete && !mine.complete) mine.complete = result.changed = true;
   if (mine.transfers < theirs.transfers) {
     mine.transfers = theirs.transfers;
     result.changed = true;
@@ -306,27 +317,27 @@ std::string EncodeClusterConfig(const ClusterConfig& config) {
     out.Byte(kOriginTag);
     config.origin->AppendTo(out);
   }
-  if (!config.features.empty()) {
+  const uint64_t bits = FeatureBitsOf(config);
+  if (bits != 0) {
     out.Byte(kFeatureSets);
-    out.Varint(config.features.bits());
+    out.Varint(bits);
     out.Varint(0);
   }
-  if (config.redis) {
-    out.Byte(kOpenedForRedis + static_cast<uint8_t>(config.additions));
-  }
+  if (config.redis) out.Byte(migration::kRedisTag);
   if (config.ring.has_value()) {
     out.Byte(config.ring->before().has_value() ? kRingAndBefore : kRingAlone);
     AppendCommittedRing(out, *config.ring);
   } else {
     out.Byte(kNoRing);
   }
-  if (config.features.Has(Feature::kVotes)) AppendVoting(out, config);
-  if (config.features.Has(Feature::kQueries)) config.indexes.AppendTo(out);
-  if (config.features.Has(Feature::kWriteTimes)) config.restores.AppendTo(out);
-  if (config.features.Has(Feature::kSchemas)) config.schemas.AppendTo(out);
+  if ((bits & kVotingBit) != 0) AppendVoting(out, config);
+  if (config.complete) {
+    config.indexes.AppendTo(out);
+    config.restores.AppendTo(out);
+    config.schemas.AppendTo(out);
+  }
   AppendStaged(out, config.staged);
-  // What is not used is left out: so nodes of earlier releases, which refuse
-  // what they do not know, understand it until it is.
+  // Unused sections at the end are left out.
   const bool ruled = !config.rights.unused();
   const bool switched = ruled || config.transfers.changed.counter > 0;
   if (!config.buckets.unused() || switched) AppendBuckets(out, config.buckets);
@@ -350,29 +361,23 @@ absl::StatusOr<ClusterConfig> DecodeClusterConfig(absl::string_view bytes) {
     config.origin = ClusterOrigin::ReadFrom(in);
     rings = in.Byte();
   }
+  uint64_t bits = 0;
   if (rings == kFeatureSets) {
-    config.features = ReadFeatures(in);
-    config.features.Add(ReadFeatures(in));
-    if (config.features.empty()) in.Fail("empty feature sets");
+    bits = ReadFeatureBits(in);
     rings = in.Byte();
   }
-  const auto additions = static_cast<Additions>(rings - kOpenedForRedis);
-  config.redis = rings >= kOpenedForRedis && additions <= Additions::kAll;
-  if (config.redis) {
-    config.additions = additions;
-    rings = in.Byte();
-  }
+  config.features = FeatureSet::FromBits(bits);
+  config.complete = migration::IsComplete(bits);
+  config.redis = migration::IsRedisTag(rings);
+  if (config.redis) rings = in.Byte();
   if (rings > kRingAndBefore) in.Fail("unknown ring type");
   if (rings != kNoRing && in.ok()) {
     config.ring = ReadCommittedRing(in, rings == kRingAndBefore);
   }
-  if (config.features.Has(Feature::kVotes)) ReadVoting(in, config);
-  if (config.features.Has(Feature::kQueries))
-    config.indexes = IndexTable::ReadFrom(in);
-  if (config.features.Has(Feature::kWriteTimes))
-    config.restores = RestoreTable::ReadFrom(in);
-  if (config.features.Has(Feature::kSchemas))
-    config.schemas = SchemaTable::ReadFrom(in);
+  if ((bits & kVotingBit) != 0) ReadVoting(in, config);
+  if ((bits & kIndexesBit) != 0) config.indexes = IndexTable::ReadFrom(in);
+  if ((bits & kRestoresBit) != 0) config.restores = RestoreTable::ReadFrom(in);
+  if ((bits & kSchemasBit) != 0) config.schemas = SchemaTable::ReadFrom(in);
   config.staged = ReadStaged(in);
   if (in.ok() && in.remaining() > 0) {
     config.buckets = ReadBuckets(in);

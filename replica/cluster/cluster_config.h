@@ -4,14 +4,13 @@
 // that gossip spreads; any two meet in Merge(), in any order and any number of
 // times, and everybody ends with the same.
 //
-// Committed rings are totally ordered by (epoch, digest). The greater wins
-// everywhere. Two operators who commit at once both make epoch n+1; the digest
-// decides, and who held the loser keeps it aside (`superseded`), so that its
-// operator can be told and look at what it would have changed. A ring names the
-// digests of the rings it grew from, so that a loser is told from an ancestor
-// also when later commits have come meanwhile.
-//
-// A cluster that votes (ring_vote.h) has only one ring for each epoch.
+// The members vote on each ring (ring_vote.h), so there is normally one for
+// each epoch. A commit without a vote, or a restored disk image, can make a
+// second. Rings are therefore totally ordered by (epoch, digest), and the
+// greater wins everywhere. A node that held the loser keeps it (`superseded`),
+// so that its operator can see what it would have changed. A ring names the
+// digests of its ancestors, which tells a loser from an ancestor even after
+// later commits.
 //
 // Staged changes are an observed-remove map, as all data here: an entry has a
 // stamp (counter, node), `seen` covers every stamp that was ever heard of, and
@@ -46,11 +45,11 @@
 #include "replica/cluster/seen_stamps.h"
 #include "replica/cluster/stamp.h"
 #include "replica/cluster/transfer_switch.h"
+#include "replica/cluster_flags.h"
 #include "replica/features.h"
 #include "replica/ids.h"
 #include "replica/origin/origin.h"
 #include "replica/ownership/ring_stamp.h"
-#include "replica/peer_knows.h"
 
 namespace dovetail::replica {
 
@@ -141,22 +140,25 @@ struct ClusterConfig {
   BucketTable buckets;
   TransferSwitch transfers;
   RightsTable rights;
-  // Features, read through enabled_features.h. The first two fields are how
-  // release 0.1.1 encodes kRedisFeatures; it cannot read the rest.
+  // Whether the keys of Redis databases are placed by hash slot.
   bool redis = false;
-  Additions additions = Additions::kNone;
+  // Whether it has all of the cluster's tables. It is set when the founders
+  // have met (announcements.h), and spreads by merges. Until then, a node that
+  // joins or has lost its disk does not know the schemas.
+  bool complete = false;
   FeatureSet features = {};  // only grows
-  // Absent until the founders have met (announcements.h), and in a cluster of
-  // an earlier release until `upgrade finish`.
+  // Absent until the initial members have met.
   std::optional<ClusterOrigin> origin = std::nullopt;
-  AutopilotConfig autopilot = {};  // unused without Feature::kVotes
+  AutopilotConfig autopilot = {};
   // All owners of this voted ring have become complete. Gossip says so too, but
   // forgets it when all nodes restart.
   bool ring_settled = false;
-  IndexTable indexes = {};     // unused without Feature::kQueries
-  RestoreTable restores = {};  // unused without Feature::kWriteTimes
-  SchemaTable schemas = {};    // unused without Feature::kSchemas
+  // These three are empty unless `complete`.
+  IndexTable indexes = {};
+  RestoreTable restores = {};
+  SchemaTable schemas = {};
 
+  ClusterFlags flags() const { return {complete, redis, features}; }
   uint64_t epoch() const { return ring.has_value() ? ring->epoch() : 0; }
   friend bool operator==(const ClusterConfig&, const ClusterConfig&) = default;
 };
@@ -174,12 +176,12 @@ struct ConfigMerge {
 // becomes of `mine`. Requires: they are of one cluster (admission.h).
 ConfigMerge Merge(ClusterConfig& mine, const ClusterConfig& theirs);
 
-// The ring and the staged changes, as clients of every release can decode them.
+// The ring and the staged changes, which is all that clients decode.
 // Requires: it has a ring.
 ClusterConfig ForClients(const ClusterConfig& config);
 
 std::string EncodeClusterConfig(const ClusterConfig& config);
-// Returns: InvalidArgument for anything that EncodeClusterConfig does not make.
+// Errors: InvalidArgument.
 absl::StatusOr<ClusterConfig> DecodeClusterConfig(absl::string_view bytes);
 
 }  // namespace dovetail::replica

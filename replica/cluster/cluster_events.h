@@ -51,11 +51,9 @@ struct ClusterEvent {
   struct Restoring {
     bool restoring = false;
   };
-  // EnabledFeatures() or Cluster::PresumesWriteTimes() has changed; at the
-  // start, unless there is nothing to tell.
-  struct NewFeatures {
-    FeatureSet enabled;
-    bool presumes_write_times = false;
+  // Also at the start, unless none is set.
+  struct NewFlags {
+    ClusterFlags flags;
   };
   // Repeated when a link comes up again.
   struct Reachable {
@@ -80,8 +78,8 @@ struct ClusterEvent {
     std::string text;
   };
   using Any = std::variant<NewRing, NewBuckets, NewRights, PauseTransfers,
-                           Reachable, Unreachable, KnownPeer, LogLine,
-                           NewFeatures, Adopt, NewIndexes, Restoring>;
+                           Reachable, Unreachable, KnownPeer, LogLine, NewFlags,
+                           Adopt, NewIndexes, Restoring>;
 };
 
 // Turns changes of a configuration's settings into events.

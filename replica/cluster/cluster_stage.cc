@@ -68,11 +68,6 @@ absl::StatusOr<NodeId> Cluster::MemberCalled(const std::string& name) const {
 
 absl::StatusOr<StagedChange> Cluster::NamedReplicas(
     const NamedChange& change) const {
-  if (!config_.features.Has(Feature::kVotes)) {
-    return absl::FailedPreconditionError(
-        "changing the replication factor needs votes; run `dovetail cluster "
-        "enable-votes` first");
-  }
   if (change.weight < 1 || change.weight > kReplicasMax) {
     return absl::InvalidArgumentError(absl::StrCat(
         "the replication factor must be from 1 to ", kReplicasMax));
@@ -186,8 +181,7 @@ void Cluster::PauseTransfers(bool paused, uint64_t wall_ms,
 absl::Status Cluster::MarkRestore(const std::string& of_cluster,
                                   bool unfinished, uint64_t wall_ms,
                                   absl::Duration now) {
-  if (!config_.features.Has(Feature::kWriteTimes))
-    return NotEnabledYet("restores that keep extended TTLs");
+  if (!config_.complete) return NeedsCompleteConfig("restores");
   DOVETAIL_RETURN_IF_ERROR(
       config_.restores.Set(of_cluster, unfinished, process_.node, wall_ms));
   OnChanged(/*new_ring=*/false, std::nullopt, now);
@@ -195,7 +189,7 @@ absl::Status Cluster::MarkRestore(const std::string& of_cluster,
 }
 
 absl::StatusOr<Plan> Cluster::MakePlan(CommitRule rule) const {
-  if (config_.staged.empty() && rule != CommitRule::kSafe && voting_.required())
+  if (config_.staged.empty() && rule != CommitRule::kSafe)
     return PlanChanges(config_, {});
   return replica::MakePlan(config_);
 }
@@ -207,9 +201,6 @@ absl::Status Cluster::Commit(uint64_t base_epoch, absl::Duration now,
     return absl::FailedPreconditionError(
         absl::StrCat("the ring is at epoch ", plan.base_epoch,
                      " now; check the plan again"));
-  }
-  if (rule == CommitRule::kSafe && !voting_.required()) {
-    DOVETAIL_RETURN_IF_ERROR(CheckTransfers());
   }
   // The origin comes from the members, so the new ones would create another.
   const auto stays = [this](const RingMember& member) {
@@ -226,13 +217,7 @@ absl::Status Cluster::Commit(uint64_t base_epoch, absl::Duration now,
     DOVETAIL_RETURN_IF_ERROR(
         CheckCompatible(member.id, crdt::Word(member.name)));
   }
-  if (voting_.required()) return voting_.Commit(plan, rule, now);
-  DOVETAIL_RETURN_IF_ERROR(
-      replica::Commit(config_, plan, membership_.self().info.id));
-  Log(absl::StrCat("committed the ring of epoch ", config_.epoch(), " with ",
-                   config_.ring->ring().members.size(), " members"));
-  OnChanged(/*new_ring=*/true, std::nullopt, now);
-  return absl::OkStatus();
+  return voting_.Commit(plan, rule, now);
 }
 
 }  // namespace dovetail::replica

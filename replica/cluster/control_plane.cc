@@ -164,9 +164,8 @@ void ControlPlane::Dispatch(const ClusterEvent::Any& event,
       [&](const Event::NewIndexes& it) {
         io_.Post(ShardControl::NewIndexes{it.indexes});
       },
-      [&](const Event::NewFeatures& it) {
-        io_.Post(
-            ShardControl::NewFeatures{it.enabled, it.presumes_write_times});
+      [&](const Event::NewFlags& it) {
+        io_.Post(ShardControl::NewFlags{it.flags});
       },
       [&](const Event::PauseTransfers& it) {
         io_.Post(ShardControl::PauseTransfers{it.paused});

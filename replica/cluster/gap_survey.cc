@@ -55,8 +55,7 @@ bool LacksCompleteHalf(const ClusterSnapshot& cluster, PartitionId partition,
 GapSurvey::GapSurvey(const ClusterSnapshot& cluster, std::set<NodeId> leaving)
     : cluster_(cluster),
       leaving_(std::move(leaving)),
-      is_enabled_(cluster.config.features.Has(Feature::kRegionalGaps) &&
-                  cluster.config.ring->voted() &&
+      is_enabled_(cluster.config.ring->voted() &&
                   cluster.ring.regions().size() > 1) {
   if (!is_enabled_ || std::ranges::none_of(cluster.nodes, [](const auto& it) {
         return it.second.stranded;

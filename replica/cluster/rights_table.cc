@@ -38,23 +38,6 @@ std::vector<RightsRule> RightsTable::Rules() const {
   return rules;
 }
 
-bool RightsTable::HasUsers() const {
-  return std::ranges::any_of(records_, [](const auto& record) {
-    return IsAboutUsers(record.first.first);
-  });
-}
-
-bool RightsTable::HasSharing() const {
-  return std::ranges::any_of(records_, [](const auto& record) {
-    return NeedsSharing(record.first.first);
-  });
-}
-
-bool RightsTable::GrantsBackups() const {
-  return std::ranges::any_of(
-      records_, [](const auto& record) { return HasBackup(record.second); });
-}
-
 void RightsTable::DropPlace(const RightsPlace& place) {
   auto at = records_.lower_bound({place, Stamp()});
   while (at != records_.end() && at->first.first == place)

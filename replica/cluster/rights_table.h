@@ -53,12 +53,6 @@ class RightsTable {
 
   // One for each place.
   std::vector<RightsRule> Rules() const;
-  // Whether it needs Feature::kUsers.
-  bool HasUsers() const;
-  // Whether it needs Feature::kSharing.
-  bool HasSharing() const;
-  // Whether it needs Feature::kBackupPermission.
-  bool GrantsBackups() const;
   // Nothing was ever in it.
   bool unused() const { return seen_.empty(); }
   const SeenStamps& seen() const { return seen_; }

@@ -80,10 +80,8 @@ absl::Status CheckVoteQuorum(const ClusterSnapshot& cluster) {
       " can take part",
       unreachable.empty() ? "" : "; unreachable: ", cluster.Names(unreachable),
       wiped.empty() ? "" : "; on a new disk: ", cluster.Names(wiped),
-      cluster.config.features.Has(Feature::kVotes)
-          ? ". If their disks are permanently lost, see `dovetail cluster "
-            "commit --without-vote`"
-          : ""));
+      ". If their disks are permanently lost, see `dovetail cluster commit "
+      "--without-vote`"));
 }
 
 std::set<NodeId> LeavingIn(const ClusterSnapshot& cluster, const Plan& plan) {
@@ -133,7 +131,6 @@ absl::StatusOr<ClusterConfig> MakeProposal(const ClusterSnapshot& cluster,
   const ClusterConfig& current = cluster.config;
   const std::optional<VotedRing>& last = current.ring->voted();
   ClusterConfig next{current.ring, current.staged, {}, {}, {}};
-  next.features = {Feature::kVotes};
   next.autopilot = current.autopilot;
   DOVETAIL_RETURN_IF_ERROR(Commit(next, plan, cluster.self));
 

@@ -10,6 +10,7 @@
 #include "crdt/check.h"
 #include "crdt/hooks.h"
 #include "crdt/text.h"
+#include "replica/cluster/autopilot_survey.h"
 #include "replica/cluster/cluster.h"
 #include "replica/cluster/ring_proposal.h"
 
@@ -28,11 +29,6 @@ Voting::Voting(Cluster& cluster, VotingOptions options, uint64_t seed,
       next_tick_(now) {}
 
 NodeId Voting::self() const { return cluster_.membership().self().info.id; }
-
-bool Voting::required() const {
-  return cluster_.config().features.Has(Feature::kVotes) ||
-         vote_.undecided() != nullptr;
-}
 
 bool Voting::IsDiskAdmitted() const {
   const std::optional<VotedRing>& voted = cluster_.config().ring->voted();
@@ -92,25 +88,25 @@ ClusterSnapshot Voting::Snapshot(absl::Duration now) const {
 
 // --- The operator -----------------------------------------------------------
 
-absl::Status Voting::CheckCanEnable(absl::Duration now) const {
-  if (cluster_.config().ring->voted()) return absl::OkStatus();
-  DOVETAIL_RETURN_IF_ERROR(cluster_.CheckSupported({Feature::kVotes}));
-  DOVETAIL_RETURN_IF_ERROR(CheckVoteQuorum(Snapshot(now)));
-  // Without an origin, a long history of rings would let other clusters in.
-  if (!cluster_.config().origin) {
-    return absl::FailedPreconditionError(
-        "run `dovetail cluster upgrade finish` first");
-  }
-  return cluster_.CheckTransfers();
+absl::Status Voting::CheckVoted(absl::Duration now) const {
+  const ClusterSnapshot snapshot = Snapshot(now);
+  if (cluster_.config().ring->voted() || snapshot.nodes.size() == 1)
+    return absl::OkStatus();
+  DOVETAIL_RETURN_IF_ERROR(CheckVoteQuorum(snapshot));
+  DOVETAIL_RETURN_IF_ERROR(CheckRebalanced(snapshot, {}));
+  return absl::FailedPreconditionError(
+      "the members have not voted yet; see `dovetail cluster health`");
 }
 
-absl::Status Voting::Enable(absl::Duration now) {
-  if (cluster_.config().ring->voted()) return absl::OkStatus();
-  DOVETAIL_RETURN_IF_ERROR(CheckCanEnable(now));
-  DOVETAIL_ASSIGN_OR_RETURN(const Plan plan,
-                            PlanChanges(cluster_.config(), {}));
-  DOVETAIL_RETURN_IF_ERROR(cluster_.Enable({Feature::kVotes}, now));
-  return Propose(Snapshot(now), plan, CommitRule::kSafe, now);
+bool Voting::IsAboutToSettle(absl::Duration now) const {
+  const ClusterSnapshot snapshot = Snapshot(now);
+  const CommittedRing& ring = *cluster_.config().ring;
+  if (!ring.voted()) return !SurveyCluster(snapshot).steps.empty();
+  return ring.before()->ring.members == ring.ring().members &&
+         std::ranges::any_of(snapshot.nodes, [](const auto& entry) {
+           const NodeReport& node = entry.second;
+           return node.in_ring && node.up_for && !node.done;
+         });
 }
 
 absl::Status Voting::Commit(const Plan& plan, CommitRule rule,
@@ -140,7 +136,6 @@ absl::Status Voting::Set(const SetAutopilot& change, absl::Duration now) {
   DOVETAIL_RETURN_IF_ERROR(autopilot.Set(change, {self(), wall_ms_}));
   if (is_first && !change.on) return absl::OkStatus();
   if (is_first) {
-    DOVETAIL_RETURN_IF_ERROR(Enable(now));
     // These may have been taken out on purpose.
     for (const auto& [id, node] : Snapshot(now).nodes) {
       if (!node.in_ring) autopilot.Exclude(id, node.disk, {self(), wall_ms_});
@@ -199,17 +194,8 @@ void Voting::Publish(AutopilotConfig autopilot, absl::Duration now) {
 // --- The vote ---------------------------------------------------------------
 
 void Voting::OnFounded(ClusterConfig& config) const {
-  const auto supports_votes = [this](const RingMember& member) {
-    return cluster_.announcements()
-        .MissingAt(member.id, {Feature::kVotes})
-        .empty();
-  };
-  if (!options_.autopilot ||
-      !std::ranges::all_of(config.ring->ring().members, supports_votes))
-    return;
   // At time 0, so that any operator's command overrides it.
-  DOVETAIL_CHECK(config.autopilot.Set({}, {}).ok());
-  config.features.Add({Feature::kVotes});
+  if (options_.autopilot) DOVETAIL_CHECK(config.autopilot.Set({}, {}).ok());
 }
 
 void Voting::OnRing() {
@@ -303,12 +289,10 @@ bool Voting::NoteSaved(const absl::Status& saved) {
 // --- Timers -----------------------------------------------------------------
 
 absl::Duration Voting::next_deadline() const {
-  return required() ? std::min(next_tick_, vote_.next_deadline())
-                    : absl::InfiniteDuration();
+  return std::min(next_tick_, vote_.next_deadline());
 }
 
 void Voting::HandleTimers(absl::Duration now) {
-  if (!required()) return;
   vote_.HandleTimers(now);
   Flush(now);
   if (now >= next_tick_) Tick(now);

@@ -1,6 +1,9 @@
-// Ring changes in a cluster that votes on them. It connects the operator's
-// commands and the autopilot to the vote, and hands the chosen ring to its
-// Cluster. It does nothing until Feature::kVotes is enabled.
+// Ring changes. It connects the operator's commands and the autopilot to the
+// vote, and hands the chosen ring to its Cluster.
+//
+// A cluster's first ring comes from its settings. As soon as all members are up
+// and no data moves, they replace it with a voted ring that has the same owners
+// (autopilot_survey.h).
 #ifndef DOVETAIL_REPLICA_CLUSTER_VOTING_H_
 #define DOVETAIL_REPLICA_CLUSTER_VOTING_H_
 
@@ -43,8 +46,6 @@ class Voting {
          absl::Duration now);
 
   // --- From the operator. After an error, nothing has changed. ---
-  // Proposes the first voted ring, unless there is one.
-  absl::Status Enable(absl::Duration now);
   // Proposes `plan`; last_proposal() then names its ring.
   absl::Status Commit(const Plan& plan, CommitRule rule, absl::Duration now);
   absl::Status Set(const SetAutopilot& change, absl::Duration now);
@@ -68,8 +69,13 @@ class Voting {
   absl::Status StoreRingOf(const ClusterConfig& theirs);
   absl::Duration next_deadline() const;
 
-  // Whether a commit needs a vote.
-  bool required() const;
+  // Whether the ring is voted, or the node is alone. Errors:
+  // FailedPrecondition, which says what the first vote waits for.
+  absl::Status CheckVoted(absl::Duration now) const;
+  // Whether the members are about to vote on a ring that changes no owners, or
+  // to complete one. That takes seconds, and a commit meanwhile would fail or
+  // lose the fence of strict writes.
+  bool IsAboutToSettle(absl::Duration now) const;
   // False for a member on another disk than the ring names.
   bool IsDiskAdmitted() const;
   bool proposing() const { return vote_.proposing(); }
@@ -80,7 +86,6 @@ class Voting {
 
  private:
   NodeId self() const;
-  absl::Status CheckCanEnable(absl::Duration now) const;
   absl::Status Propose(const ClusterSnapshot& snapshot, const Plan& plan,
                        CommitRule rule, absl::Duration now);
   void Tick(absl::Duration now);

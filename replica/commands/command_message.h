@@ -45,8 +45,7 @@ struct HomeCall {
   bool claims = false;
   // Else: to be answered once these events are applied there.
   crdt::EventSet needs = {};
-  // Of the promise, beyond home_lease; in an answer, as granted. Only with
-  // Feature::kWideArea.
+  // Of the promise, beyond home_lease; in an answer, as granted.
   absl::Duration extension = absl::ZeroDuration();
   friend bool operator==(const HomeCall&, const HomeCall&) = default;
 };
@@ -95,7 +94,7 @@ struct CommandsDone {
   friend bool operator==(const CommandsDone&, const CommandsDone&) = default;
 };
 
-// Owner → owner, only with Feature::kAttestations: what the sender knows of the
+// Owner → owner: what the sender knows of the
 // receiver's past (doubts.h). Lost: sent again with a claim.
 struct Attestation {
   crdt::ActorId receiver{};
@@ -109,8 +108,6 @@ struct Attestation {
 using CommandWord = std::variant<HomeCall, HomeAnswer, PassedCommands,
                                  CommandsDone, Attestation>;
 
-// Own writes, where there are any, are only for who knows them
-// (Feature::kHll).
 CommandMessage Encode(const CommandWord& word);
 // Errors: InvalidArgument.
 absl::StatusOr<CommandWord> Decode(const CommandMessage& message);

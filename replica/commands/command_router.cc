@@ -38,8 +38,7 @@ void SendLeaveNotices(ShardCore& core) {
                         core.steady};
   for (const auto& partition : core.partitions) {
     if (!core.IsOwner(partition->id())) continue;
-    for (const auto& [peer, its_process] : core.peers_up) {
-      if (!core.Supports(peer, Feature::kLeaveNotices)) continue;
+    for (const auto& [peer, its_process] : core.peers.linked()) {
       core.Send(peer, partition->id(),
                 Encode(HomeAnswer{notice, HomeAnswer::Kind::kLeaving}));
     }
@@ -63,7 +62,7 @@ absl::Status CommandRouter::Check(const Job& job) const {
   const crdt::CommandSet* const set = core_.options.commands;
   const CommandBatch& batch = job.batch;
   if (set == nullptr || !IsRedisBucket(batch.bucket) ||
-      (!job.from && !core_.features.Has(Feature::kRedis))) {
+      (!job.from && !core_.flags.redis)) {
     return absl::InvalidArgumentError(
         "this node does not serve Redis commands for this bucket");
   }
@@ -137,16 +136,15 @@ void CommandRouter::Route(uint64_t sequence, Job& job) {
   }
   job.state = Job::State::kPassed;
   job.to = **home;
-  job.receiver = core_.peers_up.at(job.to);
+  job.receiver = core_.peers.linked().at(job.to);
   job.number = ++numbers_[{job.partition, job.receiver}];
-  job.patience.deadline += kWayBack + core_.AllowanceFor(job.to);
-  if (!core_.Supports(job.to, Feature::kHll)) job.batch.own_writes.clear();
+  job.patience.deadline += kWayBack + core_.peers.AllowanceFor(job.to);
   ++core_.stats.commands_passed;
   Pass(sequence, job);
 }
 
 void CommandRouter::Pass(uint64_t sequence, Job& job) {
-  const absl::Duration allowance = core_.AllowanceFor(job.to);
+  const absl::Duration allowance = core_.peers.AllowanceFor(job.to);
   CommandWord word = PassedCommands{
       {core_.identity.actor, sequence},
       job.number,
@@ -158,7 +156,7 @@ void CommandRouter::Pass(uint64_t sequence, Job& job) {
   job.batch = std::move(std::get<PassedCommands>(word).batch);
   alarms_.Set(sequence, job.patience,
               core_.steady + kPassAgainAfter + allowance +
-                  core_.AllowanceFor(job.partition));
+                  core_.peers.AllowanceFor(job.partition));
 }
 
 void CommandRouter::OnMessage(NodeId from, PartitionId partition,
@@ -266,7 +264,7 @@ void CommandRouter::End(uint64_t sequence, Job& job, CommandAnswers answers,
 }
 
 bool CommandRouter::Leave() {
-  if (homes_.unused() && !core_.features.Has(Feature::kRedis)) return true;
+  if (homes_.unused() && !core_.flags.redis) return true;
   if (homes_.Leave()) SendLeaveNotices(core_);
   return std::exchange(sequence_at_leave_, next_sequence_) == next_sequence_ &&
          jobs_.empty();
@@ -306,7 +304,6 @@ void CommandRouter::AfterCommit(const std::vector<ClientReply>& written,
       continue;
     }
     under_way_.erase({job.partition, job.ticket});
-    if (!core_.Supports(*job.from, Feature::kHll)) job.own_writes = {};
     output.messages.push_back(
         {*job.from,
          {job.partition,

@@ -50,7 +50,7 @@ void CommandRunner::Start(uint64_t id, PartitionId partition,
                  ", the new leaseholder of partition ", Index(partition),
                  ", is missing an earlier write from this connection; nothing "
                  "was done")),
-             kOwnWritesComeWithin + core_.AllowanceFor(partition)));
+             kOwnWritesComeWithin + core_.peers.AllowanceFor(partition)));
   }
   Run(id, job);
 }
@@ -124,7 +124,7 @@ absl::StatusOr<CommandRunner::Planned> CommandRunner::Plan(uint64_t id,
   };
   WorkingState state({core_.options, *core_.buckets, core_.identity.actor},
                      core_.Get(job.partition).rows().objects(),
-                     core_.peer_clocks.Time(core_.time), watches_made_,
+                     core_.peers.clocks().Time(core_.time), watches_made_,
                      count_copies);
   const size_t answer_bytes = job.answer_bytes;
   absl::StatusOr<Planned> planned = PlanOver(state, id, job, span);

@@ -124,8 +124,9 @@ bool Doubts::Has(PartitionId partition) {
 }
 
 bool Doubts::ReachesAllOwners(PartitionId partition) const {
-  return std::ranges::all_of(core_.OwnersAndBefore(partition),
-                             [this](NodeId node) { return core_.IsUp(node); });
+  return std::ranges::all_of(
+      core_.OwnersAndBefore(partition),
+      [this](NodeId node) { return core_.peers.IsUp(node); });
 }
 
 std::vector<PartitionId> Doubts::Lasting() const {
@@ -165,8 +166,7 @@ void Doubts::Attest(NodeId peer, PartitionId partition,
                     crdt::ActorId predecessor) {
   const Placement& placement = core_.placement;
   const NodeId self = core_.identity.self;
-  if (!core_.Supports(peer, Feature::kAttestations) ||
-      !placement.Concerns(self, partition) ||
+  if (!core_.peers.IsLinked(peer) || !placement.Concerns(self, partition) ||
       !placement.Concerns(peer, partition))
     return;
   const Acquaintance& met = met_.at(peer);
@@ -192,7 +192,7 @@ void Doubts::AttestAgain(NodeId peer, PartitionId partition) {
 
 void Doubts::OnPeerUp(NodeId peer, Now /*now*/) {
   Acquaintance& met = met_[peer];
-  if (const crdt::ActorId process = core_.peers_up.at(peer);
+  if (const crdt::ActorId process = core_.peers.linked().at(peer);
       process != met.latest) {
     met = {process, met.latest, std::nullopt};
   }

@@ -119,7 +119,7 @@ bool Grants::OnCall(NodeId from, PartitionId partition, HomeCall call,
          {.call = std::move(call),
           .applied = core_.Get(partition).applied().compact(),
           .doubts = doubts_.Has(partition),
-          .standing = core_.ExactStandingOf(partition)});
+          .standing = core_.quorum.ExactStandingOf(partition)});
   } else {
     Confirm(partition, std::move(call));
   }
@@ -134,9 +134,9 @@ void Grants::Confirm(PartitionId partition, HomeCall call) {
   }
   std::vector<HomeCall>& unmet = promises_[partition].unmet;
   // A call from another region overtakes its relayed deltas.
-  if (!unmet.empty() || !core_.IsRemote(home)) pull_(home, partition);
+  if (!unmet.empty() || !core_.peers.IsRemote(home)) pull_(home, partition);
   if (core_.placement.moves() &&
-      core_.StandingOf(partition) == Standing::kPartial) {
+      core_.quorum.StandingOf(partition) == Standing::kPartial) {
     Send(home, partition, {call, Kind::kFilling});
   }
   if (unmet.size() == 2) unmet.pop_back();

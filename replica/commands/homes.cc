@@ -6,6 +6,8 @@
 #include "absl/strings/str_cat.h"
 #include "crdt/check.h"
 #include "crdt/hooks.h"
+#include "replica/hash.h"
+#include "replica/requests/bucket_defaults.h"
 
 namespace dovetail::replica {
 namespace {
@@ -14,6 +16,13 @@ using Kind = HomeAnswer::Kind;
 
 // Time for the promises to run out, and for another owner's claim.
 constexpr int kLeasesToGiveWay = 10;
+
+// What the timeout of commands must allow for.
+constexpr int kLeasesToHandBack = 4;
+// After an owner has confirmed new events.
+constexpr int kLeasesToBelieveRoom = 4;
+// Each try holds commands up. In multiples of home_back_after.
+constexpr int kHandBackAgainAfter = 20;
 
 }  // namespace
 
@@ -24,14 +33,10 @@ Homes::Home& Homes::At(PartitionId partition) {
   return home->second;
 }
 
-bool Homes::Reaches(NodeId node) const {
-  return node == core_.identity.self || core_.Supports(node, Feature::kRedis);
-}
-
 bool Homes::IsCutOff(PartitionId partition) const {
   return times_.HadTimeToReconnect(partition) &&
-         !quorum_.AreMajorities(partition,
-                                [&](NodeId node) { return Reaches(node); });
+         !quorum_.AreMajorities(
+             partition, [&](NodeId node) { return core_.peers.IsUp(node); });
 }
 
 bool Homes::Serves(PartitionId partition, bool strict) const {
@@ -39,7 +44,7 @@ bool Homes::Serves(PartitionId partition, bool strict) const {
   if (found == homes_.end()) return false;
   const Home& home = found->second;
   return core_.steady < home.lease_until && (home.sure || !strict) &&
-         !home.outbid && core_.Readable(partition).ok();
+         !home.outbid && core_.quorum.Readable(partition).ok();
 }
 
 std::optional<NodeId> Homes::Candidate(PartitionId partition, const Home& home,
@@ -47,8 +52,8 @@ std::optional<NodeId> Homes::Candidate(PartitionId partition, const Home& home,
   const NodeId self = core_.identity.self;
   const auto may_be = [&](NodeId node) {
     if (!core_.placement.Owns(node, partition)) return false;
-    if (node == self) return core_.Readable(partition).ok();
-    return asker.may_pass && node != asker.came_from && Reaches(node);
+    if (node == self) return core_.quorum.Readable(partition).ok();
+    return asker.may_pass && node != asker.came_from && core_.peers.IsUp(node);
   };
   // In a new cluster the first summary of each owner says that it is not whole.
   // Who really is not passes the command on.
@@ -56,8 +61,8 @@ std::optional<NodeId> Homes::Candidate(PartitionId partition, const Home& home,
       core_.steady < core_.opened + 2 * core_.options.sync_period_min &&
       !core_.placement.moves();
   const auto is_whole = [&](NodeId node) {
-    return may_be(node) &&
-           (core_.IsProbablyWhole(node, partition) || (early && node != self));
+    return may_be(node) && (core_.quorum.IsProbablyWhole(node, partition) ||
+                            (early && node != self));
   };
   const bool gives_way = leaves_ || core_.steady < home.gives_way_until;
   const auto is_best = [&](NodeId node) {
@@ -75,10 +80,10 @@ std::optional<NodeId> Homes::Candidate(PartitionId partition, const Home& home,
 
 std::optional<NodeId> Homes::OwnerAhead(PartitionId partition) const {
   const auto is_ahead = [&](NodeId node) {
-    return Reaches(node) && arrears_.IsBehind(node, partition);
+    return core_.peers.IsUp(node) && lag_.IsBehind(node, partition);
   };
   const auto is_level = [&](NodeId node) {
-    return Reaches(node) && !is_ahead(node);
+    return core_.peers.IsUp(node) && !is_ahead(node);
   };
   if (quorum_.IsMajority(partition, is_level)) return std::nullopt;
   const absl::Span<const NodeId> owners = core_.placement.Owners(partition);
@@ -95,7 +100,8 @@ absl::StatusOr<std::optional<NodeId>> Homes::Find(PartitionId partition,
   }
   if (core_.steady < home.hands_back_until) {
     const NodeId first = core_.placement.Owners(partition).front();
-    const bool passes = asker.may_pass && first != self && Reaches(first);
+    const bool passes =
+        asker.may_pass && first != self && core_.peers.IsUp(first);
     return passes ? std::optional(first) : std::nullopt;
   }
   if (asker.may_pass && core_.AnotherHasMoreRoom(self, partition))
@@ -111,7 +117,7 @@ absl::StatusOr<std::optional<NodeId>> Homes::Find(PartitionId partition,
   const std::optional<NodeId> candidate =
       home.claim ? self : Candidate(partition, home, asker);
   if (!candidate) {
-    if (core_.IsOwner(partition)) return core_.Readable(partition);
+    if (core_.IsOwner(partition)) return core_.quorum.Readable(partition);
     return absl::UnavailableError(absl::StrCat(
         "no owner of partition ", Index(partition), " can be reached"));
   }
@@ -154,7 +160,8 @@ bool Homes::Leave() {
 }
 
 void Homes::HeardOf(PartitionId partition, NodeId home) {
-  if (Reaches(home) && home != core_.identity.self) At(partition).hint = home;
+  if (core_.peers.IsUp(home) && home != core_.identity.self)
+    At(partition).hint = home;
 }
 
 void Homes::BeginClaim(PartitionId partition, Home& home) {
@@ -196,13 +203,14 @@ void Homes::TryToServe(PartitionId partition, Home& home) {
     return all || (counts(node) && !caught_up.at(node));
   };
   const auto standing = [&](NodeId node) {
-    return node == self ? core_.ExactStandingOf(partition)
+    return node == self ? core_.quorum.ExactStandingOf(partition)
                         : home.peers.at(node).grant->standing;
   };
   const bool sure = quorum_.AreMajorities(partition, counts) &&
                     quorum_.HaveEveryWrite(partition, trusted, standing);
-  const bool all_in_reach = std::ranges::all_of(
-      others, [&](NodeId node) { return counts(node) || !Reaches(node); });
+  const bool all_in_reach = std::ranges::all_of(others, [&](NodeId node) {
+    return counts(node) || !core_.peers.IsUp(node);
+  });
   // Just after a start, an owner that is out of reach may be well, and the only
   // one that has what was lost here.
   const bool links_are_made =
@@ -238,11 +246,13 @@ void Homes::GoOnClaiming(PartitionId partition, Home& home) {
   const Claim claim = *home.claim;
   const bool for_long =
       core_.steady > claim.began + 2 * times_.Length(partition);
-  if (claim.promised && (Reaches(claim.promised->second) || for_long)) {
+  if (claim.promised &&
+      (core_.peers.IsUp(claim.promised->second) || for_long)) {
     // If that home cannot be reached from here, it can from who hears it.
     StepDown(partition, home);
-    home.hint = Reaches(claim.promised->second) ? claim.promised->second
-                                                : claim.promised->first;
+    home.hint = core_.peers.IsUp(claim.promised->second)
+                    ? claim.promised->second
+                    : claim.promised->first;
     return;
   }
   if (core_.steady > claim.wanted_until) return StepDown(partition, home);
@@ -327,9 +337,10 @@ Homes::Confirmed Homes::Judge(PartitionId partition, const Mark& mark,
   if (quorum_.IsMajority(partition, has_confirmed)) return Confirmed::kYes;
   if (!IsCutOff(partition)) return Confirmed::kNotYet;
   if (strict) return Confirmed::kNever;
-  const bool all_in_reach = std::ranges::all_of(
-      core_.placement.Owners(partition),
-      [&](NodeId node) { return has_confirmed(node) || !Reaches(node); });
+  const bool all_in_reach =
+      std::ranges::all_of(core_.placement.Owners(partition), [&](NodeId node) {
+        return has_confirmed(node) || !core_.peers.IsUp(node);
+      });
   return all_in_reach ? Confirmed::kYes : Confirmed::kNotYet;
 }
 
@@ -349,7 +360,7 @@ uint32_t Homes::CountCopies(PartitionId partition,
   home.copies_wanted_at = core_.steady;
   uint32_t copies = 0;
   for (const NodeId node : core_.placement.Owners(partition)) {
-    if (node == core_.identity.self || !Reaches(node)) continue;
+    if (node == core_.identity.self || !core_.peers.IsUp(node)) continue;
     const crdt::EventSet& has = home.peers[node].has;
     if (std::ranges::all_of(events, [&](const crdt::DotRun& run) {
           return has.ContainsRun(run);
@@ -373,8 +384,8 @@ void Homes::OnCall(NodeId from, PartitionId partition, HomeCall call) {
 void Homes::OnAnswer(NodeId from, PartitionId partition, HomeAnswer answer) {
   Home& home = At(partition);
   const HomeCall& call = answer.call;
-  const auto process = core_.peers_up.find(from);
-  if (process == core_.peers_up.end() || process->second != call.receiver)
+  const auto process = core_.peers.linked().find(from);
+  if (process == core_.peers.linked().end() || process->second != call.receiver)
     return;
   if (answer.kind == Kind::kLeaving) {
     leaving_peers_.insert(from);
@@ -395,7 +406,7 @@ void Homes::OnAnswer(NodeId from, PartitionId partition, HomeAnswer answer) {
   if (!core_.Get(partition).applied().Covers(answer.applied)) {
     pull_(from, partition);
   }
-  arrears_.Note(from, partition, answer.applied);
+  lag_.Note(from, partition, answer.applied);
   if (answer.doubts) doubts_.AttestAgain(from, partition);
   peer.grant = std::move(answer);
   TryToServe(partition, home);
@@ -482,9 +493,9 @@ void Homes::SendCalls() {
       grants_.Grant(partition, home.term, call.extension);
     const Coverage applied = core_.Get(partition).applied();
     for (const NodeId node : core_.OwnersAndBefore(partition)) {
-      if (!Reaches(node)) continue;
+      if (!core_.peers.IsUp(node)) continue;
       const Peer& peer = home.peers[node];
-      call.receiver = core_.peers_up.at(node);
+      call.receiver = core_.peers.linked().at(node);
       if (home.claim && !peer.grant) {
         call.claims = true;
         call.needs = {};
@@ -534,7 +545,7 @@ void Homes::OnPeerChanged(NodeId peer) {
   next_hand_back_ = core_.steady + core_.options.home_back_after;
   had_room_.erase(peer);
   leaving_peers_.erase(peer);
-  arrears_.Forget(peer);
+  lag_.Forget(peer);
   for (auto& [partition, home] : homes_) {
     if (!core_.placement.Concerns(peer, partition)) continue;
     home.peers.erase(peer);
@@ -584,6 +595,64 @@ void Homes::OnTurnFailed(const FailedTurn& /*why*/) {
       GiveWay(partition, home->second);
     }
   }
+}
+
+bool Homes::OthersHaveRoom(PartitionId partition) const {
+  const absl::Duration since =
+      core_.steady - kLeasesToBelieveRoom * times_.Length(partition);
+  const auto has_room = [&](NodeId node) {
+    const auto room = had_room_.find(node);
+    return node == core_.identity.self ||
+           (room != had_room_.end() && room->second > since &&
+            core_.disk.AdmittedAt(node) == SpaceUse::kNewData);
+  };
+  return std::ranges::all_of(core_.placement.Owners(partition), has_room);
+}
+
+bool Homes::MayHandBack(PartitionId partition, const Home& home) const {
+  const absl::Span<const NodeId> owners = core_.placement.Owners(partition);
+  const absl::Duration lease = times_.Length(partition);
+  const auto keeps_up = [&](NodeId node) {
+    if (node == core_.identity.self) return true;
+    const auto peer = home.peers.find(node);
+    return peer != home.peers.end() && !leaving_peers_.contains(node) &&
+           peer->second.round_sent + lease > home.copies_wanted_at &&
+           core_.quorum.IsProbablyWhole(node, partition);
+  };
+  return home.term.number > 0 && !home.claim && home.sure &&
+         core_.steady >= home.hands_back_from &&
+         owners.front() != core_.identity.self &&
+         std::ranges::all_of(owners, keeps_up) && OthersHaveRoom(partition);
+}
+
+void Homes::HandBack(bool has_long_write) {
+  if (core_.steady < next_hand_back_) return;
+  const ShardOptions& options = core_.options;
+  next_hand_back_ = core_.steady + options.home_back_after;
+  if (has_long_write || homes_.empty() || core_.placement.moves()) return;
+  for (int database = 0; database < kRedisDatabases; ++database) {
+    if (DefaultsOf(core_, RedisBucket(database)).timeout <
+        kLeasesToHandBack * options.home_lease) {
+      return;
+    }
+  }
+  for (auto& [partition, home] : homes_) {
+    if (!MayHandBack(partition, home)) continue;
+    // It keeps its term, in which the writes under way are confirmed.
+    home.lease_until = -absl::InfiniteDuration();
+    home.hands_back_until = absl::InfiniteDuration();
+  }
+}
+
+void Homes::BeginOrDropHandBack(PartitionId partition, Home& home) {
+  if (!OthersHaveRoom(partition)) {
+    home.hands_back_until = -absl::InfiniteDuration();
+    return;
+  }
+  home.hint = core_.placement.Owners(partition).front();
+  home.hands_back_until = core_.steady + 2 * times_.Length(partition);
+  home.hands_back_from =
+      core_.steady + kHandBackAgainAfter * core_.options.home_back_after;
 }
 
 }  // namespace dovetail::replica

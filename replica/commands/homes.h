@@ -1,41 +1,53 @@
-// Which owner runs the commands of a partition? One at a time, so that the
-// cluster answers as one Redis would while nobody is cut off.
+// Leases: which owner of a partition runs its Redis commands and conditional
+// batches. The code calls the leaseholder the partition's *home*.
 //
-// There is no election and no leader's log: data goes its ordinary way, and is
-// never refused. Only answers depend on who the home is.
+// Invariant: at most one node at a time holds a lease from a majority, and it
+// has applied every write that an earlier such leaseholder acknowledged. There
+// is no leader's log. Writes replicate as ordinary deltas, and replicas never
+// refuse them; only the replies to clients depend on the lease.
 //
-//   claim     An owner that has a command and knows of no home in reach asks
-//             the owners for a term (grants.h). It is the home once a majority
-//             has granted it and it has applied all that these had; while data
-//             moves, a majority of the owners before, too. It grants itself
-//             last, so a claim that fails disturbs nobody, and asks nobody
-//             while it has promised another.
-//   confirm   After each turn that wrote it calls them again. A write is
-//             answered once a majority has confirmed that the term stands and
-//             that it has all the home had: the next home will have it, too.
-//   lease     Each confirmation lets it serve for a little less than promised,
-//             from the call on, reads too. After that it claims again, which
-//             costs no fsync if nobody else has.
-//   outbid    An owner may have granted a greater term that came to nothing, as
-//             its own in a cut. It confirms no lesser one, so the home lets the
-//             writes under way end, and claims a greater one still. A home that
-//             is only read has no need to, and may have no room for a term.
-//   full      Who has no room for its term, or for what it lacks, leaves the
-//             next claim to another owner.
-//   behind    A claim binds the owners for as long as it catches up. So who is
-//             behind (arrears.h) passes commands to an owner that is ahead.
-//   hand back Or restarts would leave all homes at a few nodes. After a calm
-//             time the home ends its lease, and passes commands to the first
-//             owner, which claims as after a failure.
+// The leaseholder sends HomeCall, and the other owners reply with HomeAnswer
+// (command_message.h; their side is grants.h):
 //
-// A home is *sure* if its majority had lost nothing (doubts.h). With
-// sloppy quorums one that is not serves all the same, with all owners in reach,
-// and in a cut each side has one. It claims again after each lease.
+//   Claim     An owner that has a command, and knows no reachable leaseholder,
+//             asks the owners to grant it a term. It serves once a majority has
+//             granted the term and it has applied all events that they had.
+//             While data moves, it also needs a majority of the previous
+//             owners. It grants its own term last, so that a failed claim
+//             blocks nobody, and does not claim while it has promised another.
+//   Confirm   After each turn with writes, it calls the owners again. It
+//             acknowledges a write once a majority confirms that the term is
+//             current and that they have all its events. Any later majority
+//             includes one of them.
+//   Renew     Each confirmation extends the lease, for reads too. It counts
+//             from when the call was sent, and is a little shorter than the
+//             owners' promise. An expired lease is claimed again, without an
+//             fsync if no other node has claimed it since.
 //
-// A term holds for one ring. An owner that is being filled confirms without
-// what the home had at its claim, which the owners before have. Writes that
-// are under way when the ring changes may still be confirmed until the lease
-// ends, by majorities of both the old and the new owners.
+// Special cases:
+//
+//  - An owner may have granted a higher term that never took effect, such as
+//    its own during a network partition. It confirms no lower term, so the
+//    leaseholder finishes its pending writes, and claims a higher one. It does
+//    not do so for reads alone, because its disk may be too full for a term.
+//  - An owner whose disk is full leaves the next claim to another owner,
+//    because it could not store the term or catch up.
+//  - A claim blocks the partition until the claimant has caught up, so an owner
+//    that lags (peer_lag.h) forwards commands to one that is ahead.
+//  - Restarts would leave all leases on a few nodes. After a quiet period, the
+//    leaseholder ends its lease and forwards commands to the first owner, which
+//    claims it as after a failure.
+//  - A lease is *sure* if no node of its majority may have lost writes
+//    (doubts.h). With sloppy quorums, a node without such a majority serves
+//    anyway, with all reachable owners, and claims again after each lease. The
+//    invariant does not cover it: each side of a network partition has one.
+//  - A term belongs to one ring. An owner that is still receiving the partition
+//    confirms without the events from before the claim, which the previous
+//    owners have. Writes that are pending when the ring changes can be
+//    confirmed until the lease ends, by majorities of the old and new owners.
+//
+// Sources: Gray and Cheriton, "Leases" (1989); the terms and the catching up
+// are the first phase of Lamport's "Paxos Made Simple" (2001).
 #ifndef DOVETAIL_REPLICA_COMMANDS_HOMES_H_
 #define DOVETAIL_REPLICA_COMMANDS_HOMES_H_
 
@@ -48,12 +60,12 @@
 #include "absl/functional/function_ref.h"
 #include "absl/status/statusor.h"
 #include "crdt/check.h"
-#include "replica/commands/arrears.h"
 #include "replica/commands/command_message.h"
 #include "replica/commands/doubts.h"
 #include "replica/commands/grants.h"
 #include "replica/commands/lease_quorum.h"
 #include "replica/commands/lease_times.h"
+#include "replica/commands/peer_lag.h"
 #include "replica/requests/alarms.h"
 #include "replica/shard/shard_core.h"
 #include "replica/shard/shard_part.h"
@@ -63,10 +75,7 @@ namespace dovetail::replica {
 class Homes final : public ShardPart {
  public:
   Homes(ShardCore& core, const PullFrom& pull)
-      : core_(core),
-        pull_(pull),
-        grants_(core, doubts_, pull),
-        arrears_(core) {}
+      : core_(core), pull_(pull), grants_(core, doubts_, pull), lag_(core) {}
 
   absl::Status Open() {
     DOVETAIL_RETURN_IF_ERROR(doubts_.Open());
@@ -137,7 +146,7 @@ class Homes final : public ShardPart {
   void OnAnswer(NodeId from, PartitionId partition, HomeAnswer answer);
   void OnSummary(NodeId from, PartitionId partition, const Summary& summary) {
     doubts_.OnSummary(from, partition, summary.applied);
-    arrears_.Note(from, partition, summary.applied);
+    lag_.Note(from, partition, summary.applied);
   }
   // Near the end of a turn, in this order; commands may run in between.
   void LookAtApplied();
@@ -200,7 +209,6 @@ class Homes final : public ShardPart {
   };
 
   Home& At(PartitionId partition);
-  bool Reaches(NodeId node) const;
   // No majority is in reach, and none is about to be.
   bool IsCutOff(PartitionId partition) const;
   std::optional<NodeId> Candidate(PartitionId partition, const Home& home,
@@ -228,7 +236,7 @@ class Homes final : public ShardPart {
   LeaseTimes times_{core_};
   Doubts doubts_{core_};
   Grants grants_;
-  Arrears arrears_;
+  PeerLag lag_;
   std::map<PartitionId, Home> homes_;
   std::set<PartitionId> changed_;
   std::set<PartitionId> to_call_;

@@ -4,16 +4,8 @@ namespace dovetail::replica {
 
 absl::Duration LeaseTimes::Extension(PartitionId partition) const {
   constexpr int kRoundTrips = 4;
-  // Until that feature ends downgrades, a grantor may restart as a release that
-  // waits out only home_lease.
-  if (core_.placement.one_region() ||
-      !core_.features.Has(Feature::kRegionalGaps))
-    return absl::ZeroDuration();
-  for (const NodeId owner : core_.OwnersAndBefore(partition)) {
-    if (core_.IsUp(owner) && !core_.Supports(owner, Feature::kWideArea))
-      return absl::ZeroDuration();
-  }
-  return std::min(kRoundTrips * core_.RoundTripToOwners(partition),
+  if (core_.placement.one_region()) return absl::ZeroDuration();
+  return std::min(kRoundTrips * core_.peers.RoundTripToOwners(partition),
                   ExtensionMax());
 }
 
@@ -31,7 +23,7 @@ absl::Duration LeaseTimes::InheritedUntil() const {
 
 absl::Duration LeaseTimes::ExtraWait(PartitionId partition) const {
   if (core_.placement.one_region()) return absl::ZeroDuration();
-  return core_.AllowanceFor(partition) +
+  return core_.peers.AllowanceFor(partition) +
          std::max(Extension(partition), InheritedUntil() - core_.steady);
 }
 

@@ -45,7 +45,7 @@ class LeaseTimes {
   absl::Duration CallAgainAt(PartitionId partition,
                              absl::Duration pause) const {
     return core_.steady + std::max(kCallAgainMin, pause) +
-           core_.AllowanceFor(partition);
+           core_.peers.AllowanceFor(partition);
   }
 
   void OnPeerDown() { last_loss_ = core_.steady; }

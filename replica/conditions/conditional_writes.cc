@@ -44,7 +44,7 @@ absl::Status CheckRoomAtMajority(const ShardCore& core, PartitionId partition,
 
 }  // namespace
 
-IntentLane& ConditionalWrites::LaneOf(PartitionId partition) {
+IntentProposer& ConditionalWrites::LaneOf(PartitionId partition) {
   return lanes_.try_emplace(partition, setup_, partition).first->second;
 }
 
@@ -125,11 +125,11 @@ void ConditionalWrites::LookAt(PartitionId partition) {
 void ConditionalWrites::AfterCommit(const std::vector<ClientReply>& written) {
   if (lanes_.empty()) return;
   for (const ClientReply& reply : written) {
-    LaneOf(IntentLane::PartitionOfWrite(reply.id))
+    LaneOf(IntentProposer::PartitionOfWrite(reply.id))
         .OnIntentWritten(reply.id, reply.body.status());
   }
   for (const PartitionId partition : std::exchange(advanced_, {})) {
-    IntentLane& lane = LaneOf(partition);
+    IntentProposer& lane = LaneOf(partition);
     lane.OnTurnEnded();
     // It confirms its own steps.
     if (lane.is_busy() && core_.OwnersAndBefore(partition).empty())
@@ -177,7 +177,7 @@ absl::Status ConditionalWrites::FindRecords() {
 }
 
 void ConditionalWrites::Round(Now now) {
-  if (!core_.features.Has(Feature::kConditions)) return;
+  if (!core_.flags.complete) return;
   if (!has_found_records_) has_found_records_ = FindRecords().ok();
   for (const auto& partition : core_.partitions) {
     if (partition->rows().objects().TakeIntentsChanged())
@@ -186,7 +186,8 @@ void ConditionalWrites::Round(Now now) {
   std::erase_if(changed_at_, [&](const auto& it) {
     const auto& [partition, changed_at] = it;
     if (!core_.IsOwner(partition)) return core_.Get(partition).empty();
-    if (now.steady < changed_at + kTidyAfter || !core_.Readable(partition).ok())
+    if (now.steady < changed_at + kTidyAfter ||
+        !core_.quorum.Readable(partition).ok())
       return false;
     if (!LaneOf(partition).IsUnfinished().value_or(true)) return true;
     due_.insert(partition);
@@ -196,7 +197,7 @@ void ConditionalWrites::Round(Now now) {
 
 void ConditionalWrites::TidyIfDue(PartitionId partition) {
   const auto changed_at = changed_at_.find(partition);
-  IntentLane& lane = LaneOf(partition);
+  IntentProposer& lane = LaneOf(partition);
   if (changed_at == changed_at_.end() || lane.is_busy() ||
       DOVETAIL_MUTANT("conditions: nobody tidies up"))
     return;

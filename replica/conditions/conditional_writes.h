@@ -1,5 +1,5 @@
 // Brings conditional batches to the leaseholder of their partition, and there
-// to its lane (intent_lane.h). This is the shard's way into
+// to its lane (intent_proposer.h). This is the shard's way into
 // replica/conditions/.
 //
 // It also tidies up. An intent that nothing has replaced for a while is
@@ -16,7 +16,7 @@
 #include <set>
 
 #include "absl/time/time.h"
-#include "replica/conditions/intent_lane.h"
+#include "replica/conditions/intent_proposer.h"
 #include "replica/requests/forwarder.h"
 #include "replica/shard/shard_part.h"
 
@@ -28,7 +28,7 @@ class ConditionalWrites final : public ShardPart {
   // Enqueue or replies.
   using CatchUp = std::function<void(ClientRequest&&, PartitionId, Now)>;
 
-  ConditionalWrites(IntentLane::Setup setup, Forwarder& forwards,
+  ConditionalWrites(IntentProposer::Setup setup, Forwarder& forwards,
                     CatchUp catch_up)
       : setup_(std::move(setup)),
         core_(setup_.core),
@@ -57,19 +57,19 @@ class ConditionalWrites final : public ShardPart {
   size_t in_flight() const override;
 
  private:
-  IntentLane& LaneOf(PartitionId partition);
+  IntentProposer& LaneOf(PartitionId partition);
   void Route(HeldBatch batch, PartitionId partition);
   void LookAt(PartitionId partition);
   void TidyIfDue(PartitionId partition);
   absl::Status FindRecords();
   void Tick();
 
-  const IntentLane::Setup setup_;
+  const IntentProposer::Setup setup_;
   ShardCore& core_;
   Forwarder& forwards_;
   const CatchUp catch_up_;
 
-  std::map<PartitionId, IntentLane> lanes_;
+  std::map<PartitionId, IntentProposer> lanes_;
   std::map<PartitionId, std::deque<HeldBatch>> homeless_;
   // When the record last changed, unless it is known to be tidy.
   std::map<PartitionId, absl::Duration> changed_at_;

@@ -122,14 +122,12 @@ absl::StatusOr<std::vector<NumberedAsk>> Downloader::Next(Now now) {
 }
 
 absl::Status Downloader::AddHeld(FollowAsk& ask) {
-  if (ask.version == FollowVersion::k2) {
-    DOVETAIL_RETURN_IF_ERROR(overlay_.CatchUp().status());
-    ask.writers = overlay_.Writers();
-    if (ask.writers.size() > kFollowWritersMax) {
-      return absl::ResourceExhaustedError(absl::StrCat(
-          "the edge has unconfirmed writes of more than ", kFollowWritersMax,
-          " starts (kFollowWritersMax); unsubscribe until they are sent"));
-    }
+  DOVETAIL_RETURN_IF_ERROR(overlay_.CatchUp().status());
+  ask.writers = overlay_.Writers();
+  if (ask.writers.size() > kFollowWritersMax) {
+    return absl::ResourceExhaustedError(absl::StrCat(
+        "the edge has unconfirmed writes of more than ", kFollowWritersMax,
+        " starts (kFollowWritersMax); unsubscribe until they are sent"));
   }
   if (!ask.compare) return absl::OkStatus();
   for (const FollowAsk::Part& part : ask.parts)
@@ -139,11 +137,9 @@ absl::Status Downloader::AddHeld(FollowAsk& ask) {
                                 mirror_.partitions())) != nullptr;
   };
   DOVETAIL_ASSIGN_OR_RETURN(
-      ask.compare, mirror_.rows().PageOf(
-                       SubscribedKeys(ask.subscriptions), ask.compare->from,
-                       asked, ask.page_bytes,
-                       ask.version == FollowVersion::k1 ? WideLeaves::kWhole
-                                                        : WideLeaves::kTotals));
+      ask.compare, mirror_.rows().PageOf(SubscribedKeys(ask.subscriptions),
+                                         ask.compare->from, asked,
+                                         ask.page_bytes, WideLeaves::kTotals));
   return absl::OkStatus();
 }
 

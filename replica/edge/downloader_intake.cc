@@ -90,7 +90,6 @@ absl::Status Downloader::Step(Now now, std::set<crdt::ObjectId>& changed) {
     return taken;
   }
   const bool folds =
-      ask.version == FollowVersion::k2 &&
       std::ranges::any_of(answer.parts, [this](const FollowAnswer::Part& part) {
         return part.applied ||
                HasFolds(subscriptions_.CursorOf(part.partition).shown);
@@ -185,9 +184,8 @@ absl::Status Downloader::TakeRows(FollowAnswer& answer, FollowCursors& cursors,
                                    cursor->second.shown, leaf)
                  : overlay_.Lay(object, cursor->second.shown, leaf);
     };
-    DOVETAIL_ASSIGN_OR_RETURN(
-        const MirrorRows::Replaced replaced,
-        mirror_.rows().Replace(std::move(followed), answer.version, lay));
+    DOVETAIL_ASSIGN_OR_RETURN(const MirrorRows::Replaced replaced,
+                              mirror_.rows().Replace(std::move(followed), lay));
     if (replaced == MirrorRows::Replaced::kChanged) changed.insert(object);
     if (replaced == MirrorRows::Replaced::kTooLarge) {
       cursor->second.BeginComparing();
@@ -228,8 +226,7 @@ absl::Status Downloader::Sweep(std::set<crdt::ObjectId>& changed) {
     };
     DOVETAIL_ASSIGN_OR_RETURN(
         const MirrorRows::Replaced replaced,
-        rows.Replace({cut.object, true, place.after, cut.last},
-                     FollowVersion::k2, lay));
+        rows.Replace({cut.object, true, place.after, cut.last}, lay));
     if (replaced == MirrorRows::Replaced::kChanged) changed.insert(cut.object);
     place.after = cut.last;
   }

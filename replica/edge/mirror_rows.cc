@@ -54,7 +54,6 @@ MirrorRows::MirrorRows(Storage& storage, size_t cache_bytes,
       objects_(rows_, options_, no_pieces_) {
   objects_.DoWithoutSums();
   options_.narrow_entries_max = narrow_entries_max;
-  objects_.AllowWideLeaves(true);
 }
 
 absl::StatusOr<bool> MirrorRows::IsHidden(const crdt::ObjectId& object) {
@@ -146,11 +145,9 @@ absl::StatusOr<bool> MirrorRows::CutObject(const LeafPlace& from,
     }
     cut.last = part.end;
     cut.total = total != nullptr;
-    const LeafWeight weight =
-        cut.total ? LeafWeight{total->hash_low, 0}
-                  : Weigh(object.type, part.path, part.leaf,
-                          wide == WideLeaves::kWhole ? FollowVersion::k1
-                                                     : FollowVersion::k2);
+    const LeafWeight weight = cut.total
+                                  ? LeafWeight{total->hash_low, 0}
+                                  : Weigh(object.type, part.path, part.leaf);
     const size_t count =
         std::max<size_t>(1, crdt::CountClientEntries(part.leaf));
     cut.sum += weight.sum;
@@ -196,10 +193,8 @@ absl::StatusOr<std::optional<LeafPlace>> MirrorRows::FindWrongGuess(
 }
 
 absl::StatusOr<std::optional<std::vector<FollowedLeaf>>> MirrorRows::DroppedBy(
-    const FollowedObject& followed, FollowVersion version) {
+    const FollowedObject& followed) {
   const std::vector<FollowedLeaf>& leaves = followed.leaves;
-  // In version 1 a leaf cannot be replaced in parts.
-  const bool by_entry = version == FollowVersion::k2;
   std::vector<FollowedLeaf> dropped;
   size_t entries = 0;
   if (followed.complete) {
@@ -210,7 +205,7 @@ absl::StatusOr<std::optional<std::vector<FollowedLeaf>>> MirrorRows::DroppedBy(
       if (!kept && (dropped.empty() || dropped.back().path != part.path))
         dropped.push_back({part.path});
       // A long row of an earlier release is one part.
-      if (by_entry && part.leaf.size() <= kCutLeavesMax) {
+      if (part.leaf.size() <= kCutLeavesMax) {
         for (const crdt::Leaf::Entry& entry : part.leaf.entries())
           entries += crdt::IsClientEntry(entry) &&
                              !(kept && named->leaf.Contains(entry.first))
@@ -219,10 +214,10 @@ absl::StatusOr<std::optional<std::vector<FollowedLeaf>>> MirrorRows::DroppedBy(
       }
       return std::max(dropped.size(), entries) <= kDroppedPerStepMax;
     };
-    DOVETAIL_RETURN_IF_ERROR(ForEachLeafPart(
-        objects_, followed.object, followed.after, followed.last,
-        by_entry ? WideLeaves::kEntries : WideLeaves::kTotals, look));
-  } else if (by_entry) {
+    DOVETAIL_RETURN_IF_ERROR(ForEachLeafPart(objects_, followed.object,
+                                             followed.after, followed.last,
+                                             WideLeaves::kEntries, look));
+  } else {
     for (const FollowedLeaf& one : leaves) {
       if (one.scope || !crdt::HasTallies(crdt::LeafTypeOf(followed.object.type,
                                                           one.path.bytes())))
@@ -240,9 +235,9 @@ absl::StatusOr<std::optional<std::vector<FollowedLeaf>>> MirrorRows::DroppedBy(
 }
 
 absl::StatusOr<MirrorRows::Replaced> MirrorRows::Replace(
-    FollowedObject followed, FollowVersion version,
+    FollowedObject followed,
     absl::FunctionRef<absl::Status(FollowedLeaf&)> lay) {
-  DOVETAIL_ASSIGN_OR_RETURN(auto dropped, DroppedBy(followed, version));
+  DOVETAIL_ASSIGN_OR_RETURN(auto dropped, DroppedBy(followed));
   if (!dropped) return Replaced::kTooLarge;
   Replaced outcome = Replaced::kSame;
   for (std::vector<FollowedLeaf>* some : {&followed.leaves, &*dropped}) {

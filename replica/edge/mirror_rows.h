@@ -42,7 +42,7 @@ class MirrorRows {
   // Makes the leaves that `followed` speaks of what `lay` makes of them.
   // kTooLarge, and nothing is changed: it removes more than a step may.
   absl::StatusOr<Replaced> Replace(
-      FollowedObject followed, FollowVersion version,
+      FollowedObject followed,
       absl::FunctionRef<absl::Status(FollowedLeaf&)> lay);
 
   // Where the comparison has to go on, if `followed` is a guess at a wide leaf
@@ -59,7 +59,7 @@ class MirrorRows {
   // The held leaves that `followed` removes without naming them; nullopt if it
   // removes more than a step may.
   absl::StatusOr<std::optional<std::vector<FollowedLeaf>>> DroppedBy(
-      const FollowedObject& followed, FollowVersion version);
+      const FollowedObject& followed);
 
   Storage& storage_;
   ShardOptions options_;

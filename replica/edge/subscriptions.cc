@@ -16,9 +16,6 @@ namespace {
 
 constexpr char kSubscriptionsKey[] = "eu";
 constexpr absl::string_view kCursorPrefix = "ep";
-constexpr char kJsonStateKey[] = "ej";
-constexpr char kJsonMissing[] = "0";
-constexpr char kJsonFollowed[] = "1";
 
 void AppendSubscription(crdt::Writer& out, const Subscription& subscription) {
   out.Bytes(subscription.bucket);
@@ -74,11 +71,11 @@ absl::Status Subscriptions::Open() {
                         cursors_[PartitionId{partition}] = cursor;
                       return true;
                     }));
-  DOVETAIL_ASSIGN_OR_RETURN(const std::optional<std::string> json,
-                            storage_.Get(Family::kMeta, kJsonStateKey));
-  json_state_saved_ = json.has_value();
-  lacks_json_ = json ? *json == kJsonMissing : !cursors_.empty();
-  if (json) return absl::OkStatus();
+  DOVETAIL_ASSIGN_OR_RETURN(
+      const std::optional<std::string> json,
+      storage_.Get(Family::kMeta, migration::kJsonStateKey));
+  json_ = migration::JsonStateOf(json, !cursors_.empty());
+  if (json_.is_saved) return absl::OkStatus();
   for (auto& [partition, cursor] : cursors_) cursor.BeginComparing();
   return absl::OkStatus();
 }
@@ -194,10 +191,11 @@ absl::Status Subscriptions::NoteFilled(uint32_t partitions) {
     const auto only = subscription.OnlyPartition(partitions);
     return only ? !CursorOf(*only).compares : all_compared;
   };
-  if (lacks_json_ && std::ranges::all_of(active_, is_compared)) {
-    rows_.PutOther(Family::kMeta, kJsonStateKey, kJsonFollowed);
+  if (json_.lacks_documents && std::ranges::all_of(active_, is_compared)) {
+    rows_.PutOther(Family::kMeta, migration::kJsonStateKey,
+                   migration::kJsonFollowed);
     DOVETAIL_RETURN_IF_ERROR(rows_.Commit(CommitMode::kWritten));
-    lacks_json_ = false;
+    json_.lacks_documents = false;
   }
   std::optional<Book> book;
   for (const auto& [subscription, entry] : all()) {
@@ -222,7 +220,7 @@ Held Subscriptions::HeldOf(absl::string_view bucket,
 
 Held Subscriptions::HeldOf(const crdt::ObjectId& object) const {
   const Held held = HeldOf(object.bucket, object.key);
-  return lacks_json_ && object.type == crdt::Type::kJson
+  return json_.lacks_documents && object.type == crdt::Type::kJson
              ? std::max(held, Held::kNotReadYet)
              : held;
 }
@@ -235,11 +233,12 @@ const FollowCursor& Subscriptions::CursorOf(PartitionId partition) const {
 }
 
 absl::Status Subscriptions::CommitWith(FollowCursors changed, SpaceUse use) {
-  const bool saves_all = !json_state_saved_ && !changed.empty();
+  const bool saves_all = !json_.is_saved && !changed.empty();
   if (saves_all) {
     changed.insert(cursors_.begin(), cursors_.end());
-    rows_.PutOther(Family::kMeta, kJsonStateKey,
-                   lacks_json_ ? kJsonMissing : kJsonFollowed);
+    rows_.PutOther(Family::kMeta, migration::kJsonStateKey,
+                   json_.lacks_documents ? migration::kJsonMissing
+                                         : migration::kJsonFollowed);
   }
   for (const auto& [partition, cursor] : changed) {
     if (cursor == CursorOf(partition) && !saves_all) continue;
@@ -250,7 +249,7 @@ absl::Status Subscriptions::CommitWith(FollowCursors changed, SpaceUse use) {
   if (rows_.dirty()) {
     DOVETAIL_RETURN_IF_ERROR(rows_.Commit(CommitMode::kWritten, use));
   }
-  json_state_saved_ |= saves_all;
+  json_.is_saved |= saves_all;
   for (auto& [partition, cursor] : changed) {
     cursors_[partition] = std::move(cursor);
   }

@@ -16,6 +16,7 @@
 #include "absl/status/status.h"
 #include "absl/strings/string_view.h"
 #include "replica/follow/follower.h"
+#include "replica/migration/earlier_edge.h"
 #include "replica/protocol/subscription.h"
 #include "replica/request.h"
 #include "replica/store/row_store.h"
@@ -107,10 +108,7 @@ class Subscriptions {
   std::set<PartitionId> read_anew_;
   std::set<PartitionId> raised_;
   const FollowCursor new_cursor_;
-  // An earlier release has followed without being sent json documents, so each
-  // partition is compared once more.
-  bool lacks_json_ = false;
-  bool json_state_saved_ = false;
+  migration::JsonState json_;
 };
 
 }  // namespace dovetail::replica

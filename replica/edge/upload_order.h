@@ -1,6 +1,5 @@
 // Keeps an edge's writes to an object with an expiry in order. Other writes
-// commute, but a late expiry time would let expired values return, or, without
-// Feature::kWriteTimes, delete the object that has replaced them.
+// commute, but a late expiry time would let expired values return.
 //
 // Uploads are pipelined, and any write can fail alone. So each write names its
 // predecessors, and a coordinator that lacks one rejects it.

@@ -88,7 +88,6 @@ void Follower::AbandonIf(absl::FunctionRef<bool(const Flight&)> is_over) {
 void Follower::OnLinkChanged() {
   AbandonIf([](const Flight& flight) { return !flight.answer; });
   page_bytes_ = options_.page_bytes_min;
-  version_1_until_ = -absl::InfiniteDuration();
   failures_ = 0;
 }
 
@@ -194,14 +193,14 @@ bool Follower::IsOversized(PartitionId partition) const {
          options_.cursor_intervals_max;
 }
 
-FollowAsk::Part Follower::PartOf(PartitionId partition, FollowVersion version) {
+FollowAsk::Part Follower::PartOf(PartitionId partition) {
   Track& track = tracks_.at(partition);
   const FollowCursor& cursor = CursorOf(partition);
   FollowAsk::Part part{partition};
   track.piece = track.seals.asked = {};
   if (track.seals.wanted.empty()) part.position = track.position;
-  if (part.position == 0 && version == FollowVersion::k2 &&
-      IsOversized(partition) && !std::exchange(track.sends_whole, false)) {
+  if (part.position == 0 && IsOversized(partition) &&
+      !std::exchange(track.sends_whole, false)) {
     cursor.shown.OfClients().ForEachRun([&](const crdt::DotRun& run) {
       track.piece.InsertRun(run);
       return track.piece.interval_count() <= options_.cursor_intervals_max / 4;
@@ -212,12 +211,6 @@ FollowAsk::Part Follower::PartOf(PartitionId partition, FollowVersion version) {
   if (part.position == 0) part.shown = cursor.shown;
   if (!cursor.compares) part.unseen = cursor.unseen;
   track.seals.asked = track.seals.wanted;
-  if (version == FollowVersion::k1) {
-    // Events in `shown` would never be sent.
-    track.seals.asked.Subtract(track.seals.wanted.OfClients());
-    part.shown.UnionWith(track.seals.asked);
-    return part;
-  }
   part.required = track.seals.asked;
   if (track.fetched.empty() || (!cursor.compares && cursor.unseen.empty()))
     track.fetched = cursor.shown.Minus(cursor.unseen);
@@ -236,11 +229,6 @@ FollowAsk Follower::AskAbout(PartitionId lead, absl::Duration now) {
   ask.journal = leader.journal;
   ask.page_bytes = page_bytes_;
   if (leads.compares) ask.compare = {leads.from, std::nullopt, {}};
-  ask.version =
-      now < version_1_until_ ? FollowVersion::k1 : options_.version_max;
-  if (ask.version == FollowVersion::k1 && ask.compare && leads.from &&
-      crdt::ParseEntryPath(leads.from->after))
-    ask.compare->from->after = {};
   bool holds = !leads.compares && leader.journal != 0;
   // A shard holds one call of a follower, so this one takes over what is there.
   AbandonIf([&](const Flight& flight) {
@@ -258,8 +246,7 @@ FollowAsk Follower::AskAbout(PartitionId lead, absl::Duration now) {
     if (partition != lead && (track.asks_alone || leader.asks_alone ||
                               IsOversized(partition) || IsOversized(lead)))
       continue;
-    const FollowAsk::Part& part =
-        ask.parts.emplace_back(PartOf(partition, ask.version));
+    const FollowAsk::Part& part = ask.parts.emplace_back(PartOf(partition));
     event_bytes += WireBytesOf(part.shown) + WireBytesOf(part.unseen) +
                    WireBytesOf(part.fetched);
     holds = holds && track.level_at >= wanted_ && part.position != 0 &&
@@ -301,18 +288,12 @@ void Follower::OnFailed(uint64_t call, const absl::Status& why,
   const FollowAsk ask = flights_.at(call).ask;
   Abandon(call);
   const std::optional<absl::Duration> wait = RetryAfterOf(why);
-  // A node of an earlier release does not know the call.
-  const bool unknown = absl::IsInvalidArgument(why);
-  if (unknown && ask.version != FollowVersion::k1) {
-    constexpr absl::Duration kTryAgainAfter = absl::Minutes(10);
-    version_1_until_ = now + kTryAgainAfter;
-    return;
-  }
-  if (!wait) failures_ += unknown ? kFailuresPerGateway : 1;
+  const bool is_invalid = absl::IsInvalidArgument(why);
+  if (!wait) failures_ += is_invalid ? kFailuresPerGateway : 1;
   const absl::Duration pause =
-      unknown ? options_.pause_max / 2
-      : wait  ? std::max(*wait, options_.pause_min)
-              : std::min(PauseAfter(failures_), options_.pause_max / 8);
+      is_invalid ? options_.pause_max / 2
+      : wait     ? std::max(*wait, options_.pause_min)
+                 : std::min(PauseAfter(failures_), options_.pause_max / 8);
   for (const FollowAsk::Part& part : ask.parts) {
     Track& track = tracks_.at(part.partition);
     track.due = now + pause;
@@ -357,8 +338,7 @@ FollowCursors Follower::CursorsAfterOldest(uint64_t wall_ms) {
       if (!ask.compare->from) {
         cursor.unseen = {};
       } else if (!DOVETAIL_MUTANT("edge: a comparison covers what it meets")) {
-        cursor.unseen.UnionWith(
-            answer.version == FollowVersion::k1 ? part.events : part.unseen);
+        cursor.unseen.UnionWith(part.unseen);
       }
       cursor.from = answer.next;
       cursor.compares = answer.next.has_value();

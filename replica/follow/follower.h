@@ -10,8 +10,6 @@
 //   lost     every owner lacks an event that was shown: the cursor has to give
 //            it up, and to compare. In place of a fold it takes what the
 //            owners have, since part of that fold may have survived
-//
-// It asks in version 2, and in version 1 while it meets earlier releases.
 #ifndef DOVETAIL_REPLICA_FOLLOW_FOLLOWER_H_
 #define DOVETAIL_REPLICA_FOLLOW_FOLLOWER_H_
 
@@ -62,7 +60,6 @@ struct FollowerOptions {
   // A cursor with more does not fit a call (kClientFollowBytesMax). It is sent
   // in pieces, until owners have replaced enough of them by folds.
   size_t cursor_intervals_max = 140'000;
-  FollowVersion version_max = FollowVersion::k2;
   // After so long, an event that a majority of the owners lack counts as lost.
   // Only for followers that hold nothing of what they were shown.
   absl::Duration majority_suffices_after = absl::InfiniteDuration();
@@ -179,7 +176,7 @@ class Follower {
 
   const FollowCursor& CursorOf(PartitionId partition) const;
   FollowAsk AskAbout(PartitionId lead, absl::Duration now);
-  FollowAsk::Part PartOf(PartitionId partition, FollowVersion version);
+  FollowAsk::Part PartOf(PartitionId partition);
   bool IsOversized(PartitionId partition) const;
   void Launch(FollowAsk ask, absl::Duration now);
   bool HasRoomForCall() const;
@@ -206,7 +203,6 @@ class Follower {
   uint64_t wanted_ = 1;  // calls are not held until all is level as of this one
   PartitionId last_lead_{};
   size_t page_bytes_;
-  absl::Duration version_1_until_ = -absl::InfiniteDuration();
   uint64_t failures_ = 0;  // in a row
 };
 

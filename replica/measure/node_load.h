@@ -25,7 +25,7 @@ struct NodeLoad {
   uint32_t filling = 0;      // and which it has not got whole yet
   std::vector<NodeId> slow;  // peers that answer its reads slowly
   // Bytes a second that syncs by ranges bring it, and may bring at most; 0: no
-  // limit, or an older node.
+  // limit.
   uint64_t transfer_rate = 0;
   uint64_t transfer_rate_max = 0;
   // For the autopilot; 0 unless the cluster votes on rings.

@@ -34,7 +34,7 @@ struct ClusterOrigin {
   OriginIds ids;            // not empty
   Hash128 first_ring = {};  // digest of the ring of epoch 1; zero: unknown
   // The replication factor to reach as members arrive. 0: the cluster predates
-  // origins, and got this one from `cluster upgrade finish`.
+  // origins, and got this one after an upgrade.
   uint32_t replicas_goal = 0;
   // Clusters whose backups were restored here. Their edges may sync with this
   // cluster; their nodes may not. It also holds the marks of undelete_marks.h.

@@ -4,7 +4,7 @@
 // A value. It is made of a committed ring (or of a fixed list, where every
 // member owns everything) and replaced as a whole when the ring changes; its
 // stamp says which of two is newer. Who can be *reached* is another question
-// (ShardCore::IsUp), and it never changes who owns.
+// (Peers::IsUp), and it never changes who owns.
 #ifndef DOVETAIL_REPLICA_OWNERSHIP_PLACEMENT_H_
 #define DOVETAIL_REPLICA_OWNERSHIP_PLACEMENT_H_
 

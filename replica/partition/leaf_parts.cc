@@ -3,7 +3,6 @@
 #include <cstddef>
 
 #include "absl/status/statusor.h"
-#include "absl/strings/str_cat.h"
 #include "crdt/check.h"
 #include "crdt/hooks.h"
 #include "replica/protocol/follow_message.h"
@@ -26,11 +25,6 @@ struct LeafWalk {
                              const crdt::Leaf& held) const {
     if (!crdt::HasTallies(crdt::LeafTypeOf(object.type, path.bytes())))
       return visit({path, held, path});
-    if (wide == WideLeaves::kWhole) {
-      crdt::Leaf whole = held;
-      DOVETAIL_RETURN_IF_ERROR(ExpandWhole(rows, object, path, whole));
-      return visit({path, whole, path});
-    }
     const crdt::Scope scope = ScopeBetween(path, after, last);
     const crdt::Path end = crdt::EntryPath(
         path, scope.spans.empty() ? kBeforeTotal : scope.spans.front().last);
@@ -71,18 +65,6 @@ struct LeafWalk {
 };
 
 }  // namespace
-
-absl::Status ExpandWhole(ObjectRows& rows, const crdt::ObjectId& object,
-                         const crdt::Path& path, crdt::Leaf& held) {
-  constexpr size_t kEntryBytesMin = 13;
-  absl::Status expanded = crdt::Expand(rows, object, path, crdt::Entries::kAll,
-                                       kFollowBytesMax / kEntryBytesMin, held);
-  if (!absl::IsResourceExhausted(expanded)) return expanded;
-  return absl::UnavailableError(
-      absl::StrCat(crdt::ToString(object),
-                   " has too many writers for an edge of an earlier release; "
-                   "upgrade the edge"));
-}
 
 absl::Status ForEachLeafPart(ObjectRows& rows, const crdt::ObjectId& object,
                              const crdt::Path& after, const crdt::Path& last,

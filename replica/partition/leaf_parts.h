@@ -14,7 +14,6 @@ namespace dovetail::replica {
 
 // What a wide leaf (crdt/wide_leaf.h) is visited as.
 enum class WideLeaves : uint8_t {
-  kWhole,    // one part
   kEntries,  // its base, then a few dozen entries at a time
   kTotals,   // its base, then its Total; but as kEntries if `after` lies in it
 };
@@ -31,10 +30,6 @@ absl::Status ForEachLeafPart(ObjectRows& rows, const crdt::ObjectId& object,
                              const crdt::Path& after, const crdt::Path& last,
                              WideLeaves wide,
                              absl::FunctionRef<bool(const LeafPart&)> visit);
-
-// For version 1. Errors: Unavailable if no answer could hold the entries.
-absl::Status ExpandWhole(ObjectRows& rows, const crdt::ObjectId& object,
-                         const crdt::Path& path, crdt::Leaf& held);
 
 }  // namespace dovetail::replica
 

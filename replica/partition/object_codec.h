@@ -13,7 +13,7 @@
 // Digests omit the byte that says whether an entry of a string or score is a
 // text or an increment, and the rest of the two can be identical. A row with
 // such an entry ends in a check byte, its number of texts, which a flag in the
-// version announces. Rows written without Feature::kCheckBytes have none.
+// version announces. Edges, and rows from release 0.1.x, have none.
 #ifndef DOVETAIL_REPLICA_PARTITION_OBJECT_CODEC_H_
 #define DOVETAIL_REPLICA_PARTITION_OBJECT_CODEC_H_
 
@@ -39,7 +39,7 @@ struct ObjectExpiry {
   static constexpr uint64_t kDueAtOnce = 1;
 
   crdt::ExpiryTimes times;
-  // Absent until a delta or row with one arrives (Feature::kWriteTimes).
+  // Absent in an object that was last written before release 0.4.0.
   std::optional<crdt::WriteTime> recorded;
   uint64_t visible = 0;  // leaves a reader can see
 

@@ -418,7 +418,6 @@ absl::Status ObjectRows::StoreLeaf(
       header.times = crdt::ExpiryTimes::Of(object.type, header.leaves);
   }
   JoinWriteTime(object, was, written, header);
-  if (header.recorded) rows_.NoteWriteTimes();
   // A changed payload alone leaves the header of a large object alone.
   if (!header.exploded || header.count != count_before || was != header)
     DOVETAIL_RETURN_IF_ERROR(WriteHeader(at, digest_leaf));
@@ -508,7 +507,8 @@ void ObjectRows::PutLeafRow(absl::string_view key, crdt::Type leaf_type,
   // Or a set that grows would wash all other rows out of the cache.
   if (leaf_type == crdt::Type::kSet)
     return rows_.PutCold(key, std::move(bytes));
-  if (writes_check_bytes_) AddCheckByte(CheckByteOf(leaf_type, leaf), bytes);
+  if (has_sums_ && !DOVETAIL_BUGGIFY("rows: as before release 0.4.0"))
+    AddCheckByte(CheckByteOf(leaf_type, leaf), bytes);
   rows_.Put(key, std::move(bytes));
 }
 
@@ -533,7 +533,7 @@ absl::Status ObjectRows::WriteHeader(Located& at, uint16_t digest_leaf) {
   }
   if (!header.exploded) {
     std::string bytes = EncodeInline(at.object.type, header.leaves, header);
-    if (writes_check_bytes_)
+    if (has_sums_ && !DOVETAIL_BUGGIFY("rows: as before release 0.4.0"))
       AddCheckByte(CheckByteOf(at.object.type, header.leaves), bytes);
     const bool small = bytes.size() <= options_.inline_bytes_max;
     // A single leaf gains nothing by a row of its own. When a string expires

@@ -125,16 +125,12 @@ class ObjectRows final : public crdt::StateView {
     keep_located_ = false;
     located_.header = ObjectHeader();
   }
-  // For rows that are nobody's source: Update leaves its `changes` alone.
+  // For rows that are nobody's source: Update leaves its `changes` alone, and
+  // adds no check bytes (object_codec.h), which only complete the sums.
   void DoWithoutSums() { has_sums_ = false; }
-  // Whether rows get check bytes (object_codec.h).
-  void WriteCheckBytes(bool enabled) { writes_check_bytes_ = enabled; }
-  bool writes_check_bytes() const { return writes_check_bytes_; }
-  // Whether leaves may become wide. Those that are stay readable without it.
-  void AllowWideLeaves(bool allowed) { allows_wide_ = allowed; }
   // Whether the next Update makes this leaf wide, even if it changes nothing.
   bool ShouldBeWide(const crdt::Leaf& leaf) const {
-    return leaf.size() > options_.narrow_entries_max && allows_wide_ &&
+    return leaf.size() > options_.narrow_entries_max &&
            crdt::CountClientEntries(leaf) > options_.narrow_entries_max;
   }
 
@@ -233,8 +229,6 @@ class ObjectRows final : public crdt::StateView {
   bool keep_located_ = false;
   bool has_sums_ = true;
   bool intents_changed_ = false;
-  bool allows_wide_ = false;
-  bool writes_check_bytes_ = false;
   uint64_t order_floor_ = 1;
   uint64_t expiries_set_ = 0;
   uint64_t earliest_expiry_ = UINT64_MAX;

@@ -152,9 +152,6 @@ absl::StatusOr<ApplyOutcome> Partition::Apply(const crdt::Delta& delta,
     return status;
   }
   log_.Append(delta.events, changes, encoded);
-  if (records_write_times_ ||
-      crdt::WithoutWriteTimes(encoded).size() < encoded.size())
-    store_.NoteWriteTimes();
   if (delta.events.actor != actor_ &&
       DOVETAIL_MUTANT("log: deltas of others are not kept")) {
     store_.DeleteOther(Family::kLog, LogKey(id_, first));

@@ -177,9 +177,6 @@ class Partition {
   void SetExpiryLost(bool lost) { state_.SetExpiryLost(lost); }
   void SetIndexLost(bool lost) { state_.SetIndexLost(lost); }
 
-  // Feature::kWriteTimes.
-  void RecordWriteTimes(bool enabled) { records_write_times_ = enabled; }
-  bool records_write_times() const { return records_write_times_; }
   // Whether the last Apply() left other entries beside its own in some leaf.
   bool has_kept_other_entries() const { return has_kept_other_entries_; }
   // A backup is being restored (cluster/restore_table.h).
@@ -343,7 +340,6 @@ class Partition {
   } emptied_;
   std::optional<Tenure> tenure_;
   bool tenure_changed_ = false;
-  bool records_write_times_ = false;
   bool has_kept_other_entries_ = false;
   bool restoring_ = false;
 };

@@ -128,16 +128,12 @@ absl::StatusOr<Partition::Expired> Partition::ExpiredIn(
     DOVETAIL_RETURN_IF_ERROR(verdict.status());
     if (*verdict == IfExpired::kIgnore) continue;
     expired.ended.push_back(operation.object);
-    crdt::Operation gone;
-    gone.object = operation.object;
     if (*verdict == IfExpired::kRevive) {
       DOVETAIL_MARK("expiry: a write cannot confirm it");
-      if (records_write_times_) continue;  // its write time cancels the time
-      gone.verb = crdt::Verb::kPersist;
-      if (here->visible > 0) crdt::MakeAbsolute(gone, clock.now_ms);
-      expired.small.push_back(std::move(gone));
-      continue;
+      continue;  // its write time cancels the time
     }
+    crdt::Operation gone;
+    gone.object = operation.object;
     if (here->is_abandoned() &&
         !DOVETAIL_MUTANT("ttl: an emptied object is deleted")) {
       // The rest has not expired: tombstones, and values that are only hidden.
@@ -168,9 +164,7 @@ absl::StatusOr<std::vector<crdt::Operation>> Partition::TimesByBucket(
       std::ranges::none_of(operations, has_default)) {
     return times;
   }
-  // Without write times, a default would also cover values that survive.
-  std::set<crdt::ObjectId> recreated;
-  if (records_write_times_) recreated = RecreatedIn(operations);
+  const std::set<crdt::ObjectId> recreated = RecreatedIn(operations);
   for (const size_t i : DefaultTtlCandidates(operations, not_observed)) {
     const crdt::ObjectId& object = operations[i].object;
     const uint64_t ttl_ms = DefaultTtlOf(*clock.buckets, object);
@@ -190,9 +184,8 @@ absl::StatusOr<std::vector<crdt::Operation>> Partition::TimesByBucket(
     time.amount = static_cast<int64_t>(
         std::min(clock.now_ms + ttl_ms, crdt::kExpiresMsMax));
     times.push_back(std::move(time));
-    // EXPIRE NX, too, must tell a default from what the client has set.
-    if (records_write_times_ || IsRedisBucket(object.bucket))
-      times.push_back(crdt::SetProvisionalExpiry(object, 0).back());
+    // Later writes, and EXPIRE NX, must tell a default from what a client set.
+    times.push_back(crdt::SetProvisionalExpiry(object, 0).back());
   }
   return times;
 }
@@ -201,16 +194,15 @@ std::vector<crdt::Operation> Partition::NeversFor(
     absl::Span<const crdt::Operation> operations, const ExpiryClock& clock,
     AuthorId author) const {
   // The node's own persists only remove times, and have no clock.
-  if (!records_write_times_ || clock.now_ms == 0 ||
-      author == AuthorId::kCommands)
-    return {};
+  if (clock.now_ms == 0 || author == AuthorId::kCommands) return {};
   return crdt::NeverAfterPersists(operations);
 }
 
 absl::Status Partition::StampWrites(
     absl::Span<const crdt::Operation> operations, crdt::Delta& delta,
     const ExpiryClock& clock, bool is_retry) {
-  if (!records_write_times_) return absl::OkStatus();
+  if (DOVETAIL_BUGGIFY("rows: as before release 0.4.0"))
+    return absl::OkStatus();
   const auto was_untimed = [&](const crdt::ObjectId& object) {
     const auto knew_time = [&](const Lifetime& one) {
       return one.known_ms() != 0 && operations[one.operation].object == object;

@@ -123,11 +123,9 @@ absl::StatusOr<MutateOutcome> Partition::MutateOnce(
         TimesByBucket(operations, built.not_observed, expired, clock));
     if (!times.empty()) return MutateFirst(times, stamp);
   }
-  if (records_write_times_) {
-    DOVETAIL_RETURN_IF_ERROR(
-        StampWrites(operations, *built.delta, clock, is_retry));
-    encoded = built.delta->Encode();
-  }
+  DOVETAIL_RETURN_IF_ERROR(
+      StampWrites(operations, *built.delta, clock, is_retry));
+  encoded = built.delta->Encode();
   DOVETAIL_ASSIGN_OR_RETURN(const ApplyOutcome result,
                             Apply(*built.delta, encoded));
   if (begins) shares_.Count(author);
@@ -235,7 +233,7 @@ absl::Status Partition::CheckContextRoom(AuthorId author,
         "partition ", Index(id_), " tracks ", held, kIntervals,
         "; the limit is ", options_.session_intervals_max,
         " (session_intervals_max). Writes without an id still work. Room is "
-        "freed once the owners are up and `cluster upgrade finish` has run"));
+        "freed once the owners are up"));
   }
   const size_t left = RoomFor(author, options_.session_intervals_max, held);
   const size_t taken = shares_.TakenBy(author);

@@ -34,11 +34,6 @@ struct EntryNotes {
     if (!own_from_before) own_from_before = own_from;
     own_from = next_event;
   }
-  // The same, even if this turn fails.
-  void Abandon(uint64_t next_event) {
-    own_from = next_event;
-    own_from_before.reset();
-  }
   // Processes of nodes that have ended, of which all that exists is here
   // (roll_call.h).
   std::set<crdt::ActorId> over;

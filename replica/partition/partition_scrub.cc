@@ -114,8 +114,7 @@ absl::Status PartitionRows::RestoreIndexEntries(const KeyRange& slice) {
 
 void PartitionRows::NoteCounters(const FoundRow& row) {
   bytes_checked_ += row.bytes;
-  if (objects_.writes_check_bytes() && MissingCheckByte(row))
-    lacks_check_bytes_ = true;
+  if (MissingCheckByte(row)) lacks_check_bytes_ = true;
   if (row.header && row.decoded.visible == 0 &&
       MayKeepRemovals(row.object->type))
     hidden_seen_.insert(HiddenKey(*row.object));

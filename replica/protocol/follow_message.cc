@@ -14,6 +14,7 @@
 namespace dovetail::replica {
 namespace {
 
+constexpr uint8_t kFollowVersion = 2;
 constexpr size_t kFollowRefusalBytesMax = 4096;
 // In the byte of a partition's status.
 constexpr uint8_t kHasApplied = 0x80;
@@ -46,11 +47,12 @@ crdt::ObjectId ReadObjectId(crdt::Reader& in) {
   return object;
 }
 
-FollowVersion ReadFollowVersion(crdt::Reader& in) {
-  const auto version = static_cast<FollowVersion>(in.Byte());
-  if (version != FollowVersion::k1 && version != FollowVersion::k2)
-    in.Fail("unknown version");
-  return version;
+// Returns whether it is version 1. The two differ only where a message has
+// partitions.
+bool ReadVersion(crdt::Reader& in) {
+  const uint8_t version = in.Byte();
+  if (version != 1 && version != kFollowVersion) in.Fail("unknown version");
+  return version == 1;
 }
 
 // The path of a leaf or of an entry, or an empty one.
@@ -66,7 +68,7 @@ crdt::Path ReadBound(crdt::Reader& in, crdt::Type root) {
   return bound;
 }
 
-// What follows a leaf with tallies in version 2.
+// What follows a leaf with tallies.
 enum class LeafExtent : uint8_t { kWhole, kBaseAndEntries, kGuess };
 
 void AppendExtent(crdt::Writer& out, const FollowedLeaf& leaf) {
@@ -173,8 +175,7 @@ HeldPage ReadHeldPage(crdt::Reader& in, const SubscribedKeys& keys) {
   return page;
 }
 
-void AppendFollowed(crdt::Writer& out, const FollowedObject& followed,
-                    FollowVersion version) {
+void AppendFollowed(crdt::Writer& out, const FollowedObject& followed) {
   AppendObjectId(out, followed.object);
   out.Byte(followed.complete ? 1 : 0);
   if (followed.complete) {
@@ -188,12 +189,11 @@ void AppendFollowed(crdt::Writer& out, const FollowedObject& followed,
         crdt::LeafTypeOf(followed.object.type, one.path.bytes());
     crdt::AppendEntries(out, type, one.leaf);
     crdt::AppendDots(out, one.superseded);
-    if (version == FollowVersion::k2 && crdt::HasTallies(type))
-      AppendExtent(out, one);
+    if (crdt::HasTallies(type)) AppendExtent(out, one);
   }
 }
 
-FollowedObject ReadFollowed(crdt::Reader& in, FollowVersion version) {
+FollowedObject ReadFollowed(crdt::Reader& in) {
   FollowedObject followed{ReadObjectId(in), ReadYesOrNo(in)};
   const crdt::Type root = followed.object.type;
   if (followed.complete) {
@@ -211,7 +211,7 @@ FollowedObject ReadFollowed(crdt::Reader& in, FollowVersion version) {
     followed.leaves.push_back({crdt::Path::FromTrustedBytes(std::string(path)),
                                crdt::ReadEntries(in, parsed->leaf_type),
                                crdt::ReadDots(in)});
-    if (version == FollowVersion::k2 && crdt::HasTallies(parsed->leaf_type))
+    if (crdt::HasTallies(parsed->leaf_type))
       ReadExtent(in, followed.leaves.back());
   }
   return followed;
@@ -220,12 +220,11 @@ FollowedObject ReadFollowed(crdt::Reader& in, FollowVersion version) {
 }  // namespace
 
 LeafWeight Weigh(crdt::Type root, const crdt::Path& path,
-                 const crdt::Leaf& leaf, FollowVersion version) {
+                 const crdt::Leaf& leaf) {
   std::string bytes;
   crdt::Writer out(&bytes);
   out.Bytes(path.bytes());
-  if (version == FollowVersion::k1 ||
-      (!leaf.empty() && crdt::CountClientEntries(leaf) == 0)) {
+  if (!leaf.empty() && crdt::CountClientEntries(leaf) == 0) {
     crdt::AppendEntries(out, crdt::LeafTypeOf(root, path.bytes()), leaf);
     return {HashBytes(bytes).low, bytes.size() + 1};
   }
@@ -310,7 +309,7 @@ size_t MemoryOf(const FollowAsk& ask) {
 std::string FollowAsk::Encode() const {
   std::string bytes;
   crdt::Writer out(&bytes);
-  out.Byte(static_cast<uint8_t>(version));
+  out.Byte(is_version_1 ? 1 : kFollowVersion);
   out.Varint(subscriptions.size());
   for (const Subscription& one : subscriptions) {
     out.Bytes(one.bucket);
@@ -334,7 +333,7 @@ std::string FollowAsk::Encode() const {
   out.Byte(names_only ? 1 : 0);
   out.Byte(compare ? 1 : 0);
   if (compare) AppendHeldPage(out, *compare);
-  if (version == FollowVersion::k1) return bytes;
+  if (is_version_1) return bytes;
   for (const Part& part : parts) {
     if (part.position == 0) part.required.AppendTo(out);
     if (compare) part.fetched.AppendTo(out);
@@ -349,7 +348,7 @@ absl::StatusOr<FollowAsk> FollowAsk::Decode(absl::string_view bytes) {
   crdt::Reader in(bytes);
   if (bytes.size() > kFollowBytesMax)
     in.Fail("message exceeds kFollowBytesMax");
-  ask.version = ReadFollowVersion(in);
+  ask.is_version_1 = ReadVersion(in);
   for (size_t left = ReadCountUpTo(in, kSubscriptionsMax); left > 0 && in.ok();
        --left) {
     ask.subscriptions.push_back({std::string(in.Bytes(crdt::kBucketBytesMax)),
@@ -384,7 +383,7 @@ absl::StatusOr<FollowAsk> FollowAsk::Decode(absl::string_view bytes) {
   if (ReadYesOrNo(in)) {
     ask.compare = ReadHeldPage(in, SubscribedKeys(ask.subscriptions));
   }
-  if (ask.version == FollowVersion::k2) {
+  if (!ask.is_version_1) {
     for (Part& part : ask.parts) {
       if (part.position == 0) part.required = ReadEventSet(in);
       if (ask.compare) part.fetched = ReadEventSet(in);
@@ -398,7 +397,7 @@ absl::StatusOr<FollowAsk> FollowAsk::Decode(absl::string_view bytes) {
 std::string FollowAnswer::Encode() const {
   std::string bytes;
   crdt::Writer out(&bytes);
-  out.Byte(static_cast<uint8_t>(version));
+  out.Byte(kFollowVersion);
   out.Varint(refusals.size());
   for (const Refusal& refusal : refusals) {
     out.Varint(refusal.subscription);
@@ -421,8 +420,7 @@ std::string FollowAnswer::Encode() const {
     for (const NodeId owner : part.owners) out.Fixed64(Index(owner));
   }
   out.Varint(objects.size());
-  for (const FollowedObject& object : objects)
-    AppendFollowed(out, object, version);
+  for (const FollowedObject& object : objects) AppendFollowed(out, object);
   AppendPlace(out, next);
   return bytes;
 }
@@ -432,7 +430,7 @@ absl::StatusOr<FollowAnswer> FollowAnswer::Decode(absl::string_view bytes) {
   crdt::Reader in(bytes);
   if (bytes.size() > kFollowBytesMax)
     in.Fail("message exceeds kFollowBytesMax");
-  answer.version = ReadFollowVersion(in);
+  const bool is_version_1 = ReadVersion(in);
   for (size_t left = ReadCountUpTo(in, kSubscriptionsMax); left > 0 && in.ok();
        --left) {
     answer.refusals.push_back(
@@ -447,7 +445,7 @@ absl::StatusOr<FollowAnswer> FollowAnswer::Decode(absl::string_view bytes) {
     Part& part = answer.parts.emplace_back();
     part.partition = ReadPartition(in, partition);
     uint8_t status = in.Byte();
-    if (answer.version == FollowVersion::k2 && status >= kHasApplied) {
+    if (status >= kHasApplied) {
       status -= kHasApplied;
       part.applied = ReadEventSet(in);
     }
@@ -462,9 +460,11 @@ absl::StatusOr<FollowAnswer> FollowAnswer::Decode(absl::string_view bytes) {
     }
   }
   for (size_t left = in.Count(7); left > 0 && in.ok(); --left) {
-    answer.objects.push_back(ReadFollowed(in, answer.version));
+    answer.objects.push_back(ReadFollowed(in));
   }
   answer.next = ReadPlace(in);
+  // A node of 0.4.0 answers so where it only allows or refuses subscriptions.
+  if (is_version_1 && !answer.parts.empty()) in.Fail("an obsolete version");
   DOVETAIL_RETURN_IF_ERROR(in.Finish());
   return answer;
 }
@@ -490,8 +490,6 @@ absl::StatusOr<FollowAnswer> DecodeAnswerTo(const FollowAsk& ask,
     }
     leads = leads || part.partition == ask.lead;
   }
-  if (!answer->parts.empty() && answer->version > ask.version)
-    return malformed("it has a later version than the request");
   if (!leads) return malformed("it omits the leading partition");
   if (answer->next && (!ask.compare || answer->next <= ask.compare->from)) {
     return malformed("its comparison makes no progress");

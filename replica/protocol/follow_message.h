@@ -15,11 +15,9 @@
 // has; the device asks again for the others. From then on a *position* in that
 // shard's journal stands for `shown`, so that events travel once.
 //
-// Version 2 adds folds (replica/causality/fold.h) and wide leaves
-// (crdt/wide_leaf.h). `shown` may name folds, which a device cannot open: so it
-// names the writers that it cares about, and the owner lists their folded
-// events. Of a wide leaf only excerpts travel. Version 1 gets all events, and
-// whole leaves.
+// `shown` may name folds (replica/causality/fold.h), which a device cannot
+// open: so it names the writers that it cares about, and the owner lists their
+// folded events. Of a wide leaf (crdt/wide_leaf.h) only excerpts travel.
 //
 // Grammar: docs/formats.md, "Following changes".
 #ifndef DOVETAIL_REPLICA_PROTOCOL_FOLLOW_MESSAGE_H_
@@ -42,7 +40,6 @@
 #include "crdt/type.h"
 #include "crdt/wide_leaf.h"
 #include "replica/ids.h"
-#include "replica/protocol/known_types.h"
 #include "replica/protocol/subscription.h"
 #include "replica/request.h"
 
@@ -58,9 +55,7 @@ inline constexpr size_t kFollowCutsMax = 1024;
 inline constexpr size_t kFollowWritersMax = 100'000;
 inline constexpr absl::Duration kFollowWaitMax = absl::Seconds(60);
 
-enum class FollowVersion : uint8_t { k1 = 1, k2 = 2 };
-
-// In version 2, a bound within an object may be a crdt::EntryPath. These lie
+// A bound within an object may be a crdt::EntryPath. These lie
 // before all client entries of a leaf. After the first, a wide leaf is compared
 // by its total; after the second, entry by entry.
 inline constexpr crdt::Dot kBeforeTotal{{}, 0};
@@ -93,8 +88,7 @@ struct LeafWeight {
   size_t bytes = 0;
 };
 LeafWeight Weigh(crdt::Type root, const crdt::Path& path,
-                 const crdt::Leaf& leaf,
-                 FollowVersion version = FollowVersion::k1);
+                 const crdt::Leaf& leaf);
 
 // All that the device holds of its partitions between two places.
 struct HeldPage {
@@ -110,9 +104,9 @@ struct FollowAsk {
     uint64_t position = 0;  // in `journal`; 0: `shown` is given
     crdt::EventSet shown = {};
     crdt::EventSet unseen = {};
-    // Version 2, with `shown`: the owner must have these, too.
+    // With `shown`: the owner must have these, too.
     crdt::EventSet required = {};
-    // Version 2, with the total of a wide leaf: the device probably has all
+    // With the total of a wide leaf: the device probably has all
     // changes of these events.
     crdt::EventSet fetched = {};
     friend bool operator==(const Part&, const Part&) = default;
@@ -131,12 +125,10 @@ struct FollowAsk {
   size_t page_bytes = kFollowPageBytesMax;
   bool names_only = false;          // of objects, without their leaves
   std::optional<HeldPage> compare;  // none: it asks the journal
-  FollowVersion version = FollowVersion::k1;
-  // Version 2: of the writes that the device lays over answers. Ascending.
+  // Of the writes that the device lays over answers. Ascending.
   std::vector<crdt::ActorId> writers;
-  // To the follower. They travel beside Encode(), which earlier releases
-  // decode.
-  KnownTypes types;
+  // Release 0.4.0 asks so if `parts` is empty. Otherwise it is refused.
+  bool is_version_1 = false;
 
   // Null if it is not asked about.
   const Part* Find(PartitionId partition) const;
@@ -153,7 +145,7 @@ struct FollowedLeaf {
   crdt::Path path;
   crdt::Leaf leaf = {};                    // empty: there is none
   std::vector<crdt::Dot> superseded = {};  // X at this leaf (crdt/context.h)
-  // Version 2: `leaf` is an excerpt, of this scope and of its own dots.
+  // `leaf` is an excerpt, of this scope and of its own dots.
   std::optional<crdt::Scope> scope = std::nullopt;
   // If that is a guess at what differs: the low hash of the other entries.
   std::optional<uint64_t> rest = std::nullopt;
@@ -184,12 +176,12 @@ struct FollowAnswer {
     Verdict verdict = Verdict::kTold;
     // Applied here beyond `shown`; with kBehind: lacking here.
     crdt::EventSet events = {};
-    // From now on; in version 1 only if it asked the journal.
+    // From now on.
     crdt::EventSet unseen = {};
     // With kBehind: if each of these lacks an event, it is lost. Empty while
     // other nodes may have it.
     std::vector<NodeId> owners = {};
-    // Version 2: the owner's E, if it has folds. Except with kBehind, it
+    // The owner's E, if it has folds. Except with kBehind, it
     // replaces `shown` before `events` are added.
     std::optional<crdt::EventSet> applied = std::nullopt;
     friend bool operator==(const Part&, const Part&) = default;
@@ -206,7 +198,6 @@ struct FollowAnswer {
   uint64_t position = 0;
   std::vector<Part> parts;  // in order; the others are to be asked elsewhere
   std::vector<FollowedObject> objects;
-  FollowVersion version = FollowVersion::k1;
   std::optional<LeafPlace>
       next;  // where a comparison goes on; none: it is over
 

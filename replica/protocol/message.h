@@ -27,7 +27,6 @@
 #include "replica/ids.h"
 #include "replica/ownership/ring_stamp.h"
 #include "replica/ownership/standing.h"
-#include "replica/protocol/known_types.h"
 #include "replica/protocol/range_message.h"
 #include "replica/protocol/roll_message.h"
 #include "replica/request.h"
@@ -41,7 +40,7 @@ namespace dovetail::replica {
 struct Replicate {
   std::string delta;  // crdt::Delta::Encode()
   bool sync = false;  // answer only when it is on stable storage
-  // Only with Feature::kWideArea (requests/relay.h). To a relay: whom to pass
+  // See requests/relay.h. To a relay: whom to pass
   // it on to. From a relay: whom to answer.
   std::vector<NodeId> relay_to = {};
   std::optional<NodeId> coordinator = std::nullopt;
@@ -113,7 +112,7 @@ struct Summary {
   std::optional<Abridgement> abridged = std::nullopt;
   // That the sender has (seal.h), if the receiver knows seals.
   crdt::EventSet seals = {};
-  // Only with Feature::kWideArea: the sender has another source for what it
+  // The sender has another source for what it
   // lacks, and is not to be streamed anything (repair/source_choice.h).
   bool declines = false;
 };
@@ -150,7 +149,7 @@ struct ReadQuery {
   // Asks for a window of counter entries in place of their totals
   // (crdt/entry_window.h).
   std::optional<crdt::Dot> entries_from = std::nullopt;
-  // Only with Feature::kDigestReads (requests/digest_read.h).
+  // See requests/digest_read.h.
   std::optional<Hash128> rows_digest = std::nullopt;
 };
 
@@ -199,7 +198,6 @@ struct ListAnswer {
   RingStamp ring = {};
   // Those that it owns and has completely under that ring, in order.
   std::vector<PartitionId> complete = {};
-  OmittedType omitted = {};    // by ListRequest::types
   uint32_t built_percent = 0;  // as IndexScan::progress has asked
 };
 
@@ -291,7 +289,7 @@ struct RangeQuery {
   uint64_t context_print = 0;  // of the context that the asker has of it
   std::vector<RangeAsk> asks;
   std::optional<RowSlice> slice = std::nullopt;  // in the place of `asks`
-  // Only with Feature::kWideArea: the answer may be so many times the usual
+  // The answer may be so many times the usual
   // size (repair/transfer_window.h).
   uint8_t chunks = 1;
   static constexpr uint8_t kChunksMax = 8;
@@ -323,9 +321,8 @@ struct RangeAnswer {
 // follower gets an error, and asks again.
 struct FollowQuery {
   ReadTicket ticket;
-  uint64_t follower = 0;                    // its connection at the sender
-  std::string ask;                          // FollowAsk::Encode()
-  KnownTypes types = KnownTypes::Oldest();  // FollowAsk::types
+  uint64_t follower = 0;  // its connection at the sender
+  std::string ask;        // FollowAsk::Encode()
 };
 
 // Owner → the node that asked. Lost: as FollowQuery.

@@ -42,10 +42,6 @@ absl::StatusOr<ExpiringValues> ExpiringValues::Decode(absl::string_view bytes) {
   return values;
 }
 
-bool OfflineInfo::IsRequired() const {
-  return was_refused || std::ranges::any_of(lifetimes, &Lifetime::is_default);
-}
-
 std::string OfflineInfo::Encode() const {
   std::string bytes;
   crdt::Writer out(&bytes);

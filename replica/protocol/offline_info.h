@@ -65,15 +65,12 @@ struct OfflineInfo {
   // have replaced since no longer matters; only the coordinator can tell.
   bool was_refused = false;
   // The first events of earlier writes that the coordinator must have applied
-  // (edge/upload_order.h). Not in Encode(), which earlier releases decode.
+  // (edge/upload_order.h). Not in Encode(), which is stored.
   std::vector<crdt::Dot> predecessors = {};
   static constexpr size_t kPredecessorsPerOperationMax = 3;
   // Set if the cluster has lost the write, and may have later ones. Not in
   // Encode() either.
   std::optional<ExpiringValues> resent = {};
-
-  // Whether a coordinator that ignored this would bypass a check.
-  bool IsRequired() const;
 
   // Grammar: docs/formats.md, "offline write".
   std::string Encode() const;

@@ -79,15 +79,6 @@ struct FoundDocument {
   std::string draft = {};
   std::vector<std::string> atomic = {};
   friend bool operator==(const FoundDocument&, const FoundDocument&) = default;
-  // See std::tuple_size below.
-  template <size_t kIndex>
-  auto& get() {
-    return std::get<kIndex>(std::tie(key, text, expires_ms));
-  }
-  template <size_t kIndex>
-  auto& get() const {
-    return std::get<kIndex>(std::tie(key, text, expires_ms));
-  }
 };
 
 struct FoundDocuments {
@@ -107,34 +98,8 @@ struct FoundDocuments {
                     a.sum) == std::tie(b.documents, b.cursor, b.held,
                                        b.unreadable, b.count, b.sum);
   }
-  template <size_t kIndex>
-  auto& get() {
-    return std::get<kIndex>(std::tie(documents, cursor, held));
-  }
-  template <size_t kIndex>
-  auto& get() const {
-    return std::get<kIndex>(std::tie(documents, cursor, held));
-  }
 };
 
 }  // namespace dovetail::replica
-
-// Structured bindings take the three members that release 0.3.0 had.
-template <>
-struct std::tuple_size<dovetail::replica::FoundDocument>
-    : std::integral_constant<size_t, 3> {};
-template <size_t kIndex>
-struct std::tuple_element<kIndex, dovetail::replica::FoundDocument>
-    : std::remove_reference<
-          decltype(std::declval<dovetail::replica::FoundDocument&>()
-                       .get<kIndex>())> {};
-template <>
-struct std::tuple_size<dovetail::replica::FoundDocuments>
-    : std::integral_constant<size_t, 3> {};
-template <size_t kIndex>
-struct std::tuple_element<kIndex, dovetail::replica::FoundDocuments>
-    : std::remove_reference<
-          decltype(std::declval<dovetail::replica::FoundDocuments&>()
-                       .get<kIndex>())> {};
 
 #endif  // DOVETAIL_REPLICA_QUERY_DOCUMENT_QUERY_H_

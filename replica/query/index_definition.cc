@@ -31,11 +31,6 @@ IndexId IndexDefinition::id() const {
   return IndexId{HashBytes(bytes).high >> 8 | 1};
 }
 
-bool IndexDefinition::has_wildcard() const {
-  // A pointer cannot have these characters for any other reason.
-  return absl::StrContains(field, "~*");
-}
-
 void IndexDefinition::AppendTo(crdt::Writer& out) const {
   out.Bytes(bucket);
   out.Bytes(field);

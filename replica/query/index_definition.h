@@ -35,8 +35,6 @@ struct IndexDefinition {
 
   // Follows from the rest, so concurrent creations agree.
   IndexId id() const;
-  // Earlier releases reject a definition with one.
-  bool has_wildcard() const;
   void AppendTo(crdt::Writer& out) const;
   // Fails the reader unless it is valid.
   static IndexDefinition ReadFrom(crdt::Reader& in);

@@ -25,7 +25,7 @@ void Filling::BeforePlacement(const Placement& next) {
     partition->repair().ForgetLook();
     const PartitionId id = partition->id();
     if (!core_.IsOwner(id) || partition->state().emptying()) continue;
-    const bool complete = core_.StandingOf(id) == Standing::kComplete;
+    const bool complete = core_.quorum.StandingOf(id) == Standing::kComplete;
     if (complete && !partition->tenure()) WriteDown(*partition, true);
   }
 }
@@ -81,7 +81,7 @@ bool Filling::WaitsForAWord(Partition& partition) {
     all = false;
     // Of who has spoken and is gone again it knows that it lacks something.
     const bool spoken = word.events != nullptr;
-    waits = waits || early || spoken || core_.IsUp(node);
+    waits = waits || early || spoken || core_.peers.IsUp(node);
   }
   const bool complete = all && partition.state().May(Use::kHold) &&
                         partition.repair().exact() &&
@@ -102,7 +102,7 @@ void Filling::OnPlacement(Now /*now*/) {
   for (const auto& partition : core_.partitions) {
     const PartitionId id = partition->id();
     if (!core_.IsOwner(id) || partition->state().emptying()) continue;
-    if (core_.StandingOf(id) == Standing::kComplete) {
+    if (core_.quorum.StandingOf(id) == Standing::kComplete) {
       WriteDown(*partition, true);
     } else if (!partition->tenure()) {
       // What it takes from now on, it takes as an owner: no budget of hints is
@@ -122,7 +122,7 @@ void Filling::OnTurnFailed(const FailedTurn& /*why*/) {
     if (!core_.placement.moves() && !partition.state().newborn()) continue;
     // An empty owner that reaches no other serves reads, but is not complete.
     const bool is_complete =
-        core_.StandingOf(id) == Standing::kComplete &&
+        core_.quorum.StandingOf(id) == Standing::kComplete &&
         (core_.placement.moves() ||
          DOVETAIL_MUTANT("moves: a full disk completes a new disk"));
     if (!core_.IsOwner(id) || partition.state().emptying() ||
@@ -151,7 +151,8 @@ void Filling::Round(Now now) {
   for (const auto& partition : core_.partitions) {
     const PartitionId id = partition->id();
     if (partition->tenure_unwritten()) core_.touched.push_back(id);
-    if (!core_.IsOwner(id) || core_.StandingOf(id) == Standing::kComplete ||
+    if (!core_.IsOwner(id) ||
+        core_.quorum.StandingOf(id) == Standing::kComplete ||
         !partition->state().May(Use::kHold) || !partition->repair().exact() ||
         !partition->repair().progress().lost.empty() || !HasAll(*partition)) {
       continue;
@@ -178,25 +179,24 @@ void Filling::Round(Now now) {
 bool Filling::HaveOldLeasesEnded(PartitionId partition) {
   const absl::Duration since =
       has_all_since_.try_emplace(partition, core_.steady).first->second;
-  return !core_.features.Has(Feature::kRedis) ||
+  return !core_.flags.redis ||
          core_.steady >= since + LeaseExtensionMax(core_.placement);
 }
 
 std::optional<Standing> Filling::CoveredStanding(const Partition& partition,
                                                  NodeId node) const {
   const PartitionId id = partition.id();
-  if (node == core_.identity.self) return core_.ExactStandingOf(id);
-  const auto said = core_.exact_standings.find({id, node});
-  if (said == core_.exact_standings.end() ||
-      !Covers(partition, sync_.WordOfAny(node, id)))
+  if (node == core_.identity.self) return core_.quorum.ExactStandingOf(id);
+  const std::optional<Standing> said = core_.quorum.ExactReportOf(id, node);
+  if (!said || !Covers(partition, sync_.WordOfAny(node, id)))
     return std::nullopt;
-  return said->second;
+  return said;
 }
 
 bool Filling::HasHeardRestOfRegion(const Partition& partition) const {
   const PartitionId id = partition.id();
   const Placement& placement = core_.placement;
-  if (placement.FindGap(id, core_.Region()) == nullptr) return false;
+  if (placement.FindGap(id, core_.peers.Region()) == nullptr) return false;
   uint32_t present = 0;
   uint32_t heard = 0;
   for (const NodeId node : placement.Before(id)) {
@@ -204,7 +204,7 @@ bool Filling::HasHeardRestOfRegion(const Partition& partition) const {
       return gap.node == node && gap.disk == placement.Find(node)->disk &&
              gap.partitions.contains(id);
     };
-    if (core_.IsRemote(node) ||
+    if (core_.peers.IsRemote(node) ||
         std::ranges::any_of(placement.gaps(), is_its_gap))
       continue;
     ++present;
@@ -212,7 +212,7 @@ bool Filling::HasHeardRestOfRegion(const Partition& partition) const {
     heard += CoveredStanding(partition, node) ? 1 : 0;
   }
   return heard >=
-         std::min(HalfOf(placement.replicas_before(id, &core_.Region())),
+         std::min(HalfOf(placement.replicas_before(id, &core_.peers.Region())),
                   present);
 }
 
@@ -237,7 +237,7 @@ bool Filling::HasHeardHalf(const Partition& partition) {
                     placement.CountIn(region, placement.Before(id)));
   };
   if (whole.empty() || !has_half(nullptr)) return false;
-  if (has_half(&core_.Region()) || HasHeardRestOfRegion(partition) ||
+  if (has_half(&core_.peers.Region()) || HasHeardRestOfRegion(partition) ||
       DOVETAIL_MUTANT("votes: any region completes an owner"))
     return true;
   MarkStranded(id);
@@ -253,10 +253,9 @@ bool Filling::MustAskAllMembers(const Partition& partition) const {
   const PartitionId id = partition.id();
   const Placement& placement = core_.placement;
   if (!placement.voted() || placement.one_region() ||
-      !core_.features.Has(Feature::kRegionalGaps) ||
       DOVETAIL_MUTANT("votes: any region completes an owner"))
     return false;
-  const std::string& region = core_.Region();
+  const std::string& region = core_.peers.Region();
   const uint32_t half = HalfOf(placement.replicas_before(id, &region));
   return (placement.FindGap(id, region) != nullptr ||
           placement.CountIn(&region, placement.Before(id)) < half) &&
@@ -270,10 +269,12 @@ bool Filling::HasHeardAllMembers(const Partition& partition) {
   bool lacks_absent = false;
   for (const auto& [node, member] : core_.placement.members()) {
     if (node == core_.identity.self || member.is_former ||
-        member.region != core_.Region() || CoveredStanding(partition, node))
+        member.region != core_.peers.Region() ||
+        CoveredStanding(partition, node))
       continue;
-    if (core_.IsUp(node)) sync_.PullFrom(node, id);
-    if (core_.IsUp(node) && !Covers(partition, sync_.WordOfAny(node, id))) {
+    if (core_.peers.IsUp(node)) sync_.PullFrom(node, id);
+    if (core_.peers.IsUp(node) &&
+        !Covers(partition, sync_.WordOfAny(node, id))) {
       is_receiving = true;
     } else {
       lacks_absent = true;  // down, or on a disk that the ring does not name
@@ -306,19 +307,20 @@ bool Filling::HasAll(const Partition& partition) {
     // One that is out of reach may have been handed more since its last word.
     heard_all =
         heard_all && covered &&
-        (core_.IsUp(node) ||
+        (core_.peers.IsUp(node) ||
          DOVETAIL_MUTANT("moves: the last word of a lost peer will do"));
     // What a new owner lacks itself is no reason to wait for its word.
     const bool matters =
         placement.OwnedBefore(node, id) || word.standing == Standing::kComplete;
-    if (!covered && matters && core_.IsUp(node)) return false;
+    if (!covered && matters && core_.peers.IsUp(node)) return false;
     whole += covered && word.standing != Standing::kPartial ? 1 : 0;
   }
   DOVETAIL_MARK_IF("filling: complete, though few are whole",
                    whole < wanted && heard_all);
   // Of those of before nobody else may be left: then it is for this node to
   // say, if its own disk has what it had.
-  const bool enough = wanted > 0 || core_.StandingOf(id) != Standing::kPartial;
+  const bool enough =
+      wanted > 0 || core_.quorum.StandingOf(id) != Standing::kPartial;
   if (placement.voted() ? HasHeardHalf(partition) : whole >= wanted && enough)
     return true;
   if (placement.commit() == Placement::Commit::kVoted &&

@@ -74,7 +74,7 @@ class Filling final : public ShardPart {
   // (newborn_patience).
   void Open();
   void OnPeerUp(NodeId peer, Now /*now*/) override {
-    if (!core_.IsRemote(peer)) stranded_.clear();
+    if (!core_.peers.IsRemote(peer)) stranded_.clear();
     OnPeers();
   }
   void OnPeerDown(NodeId /*peer*/, Now /*now*/) override { OnPeers(); }

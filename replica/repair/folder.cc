@@ -146,9 +146,9 @@ absl::StatusOr<crdt::EventSet> Folder::Choose(Partition& partition,
 
 void Folder::Make(Partition& partition, State& state) {
   const PartitionId id = partition.id();
-  if (!core_.features.Has(Feature::kFolds) || state.unconfirmed ||
-      core_.StandingOf(id) != Standing::kComplete ||
-      !(core_.IsFirstOwner(id) ||
+  if (!core_.flags.complete || state.unconfirmed ||
+      core_.quorum.StandingOf(id) != Standing::kComplete ||
+      !(core_.quorum.IsFirstOwner(id) ||
         DOVETAIL_BUGGIFY("folds: any owner makes one"))) {
     return;
   }
@@ -181,8 +181,7 @@ void Folder::Offer(Partition& partition, State& state) {
     if (AdoptSome(partition, folds)) MakeAgainSoon(partition.id());
   } else {
     for (const NodeId owner : others) {
-      if (core_.Supports(owner, Feature::kFolds))
-        Answer(owner, partition, folds);
+      if (core_.peers.IsLinked(owner)) Answer(owner, partition, folds);
     }
   }
 }
@@ -257,16 +256,16 @@ bool Folder::Fetch(NodeId from, PartitionId id, const crdt::EventSet& events) {
 void Folder::Ask(const Partition& partition, State& state) {
   state.wanted.Subtract(partition.folds().known());
   if (state.wanted.empty() || core_.steady < state.ask_again_at ||
-      !core_.Supports(state.source, Feature::kFolds))
+      !core_.peers.IsLinked(state.source))
     return;
   state.ask_again_at =
-      core_.steady + kFetchAgainAfter + core_.AllowanceFor(state.source);
+      core_.steady + kFetchAgainAfter + core_.peers.AllowanceFor(state.source);
   core_.Send(state.source, partition.id(), FoldMessage{state.wanted, {}});
 }
 
 void Folder::FetchMissing(Partition& partition) {
   for (const NodeId owner : core_.OwnersAndBefore(partition.id())) {
-    if (!core_.Supports(owner, Feature::kFolds)) continue;
+    if (!core_.peers.IsLinked(owner)) continue;
     core_.Send(owner, partition.id(),
                FoldMessage{partition.folds().missing(), {}});
   }

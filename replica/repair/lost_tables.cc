@@ -54,7 +54,7 @@ bool LostTables::OthersHave(const DamagedTable& table) const {
     if (partition->empty() || !core_.IsOwner(id)) continue;
     const std::vector<NodeId> others = core_.OtherOwners(id);
     if (std::none_of(others.begin(), others.end(),
-                     [&](NodeId owner) { return core_.IsUp(owner); })) {
+                     [&](NodeId owner) { return core_.peers.IsUp(owner); })) {
       return false;
     }
   }

@@ -63,7 +63,8 @@ void RangeSource::OnTimers(Now now) {
     const Waiting next = std::move(waiting_.front());
     waiting_.pop_front();
     if (now.steady - next.asked_at >
-        kPatiences * RangeSync::kPatience + 4 * core_.AllowanceFor(next.from)) {
+        kPatiences * RangeSync::kPatience +
+            4 * core_.peers.AllowanceFor(next.from)) {
       DOVETAIL_MARK("ranges: who asked has given up");
       continue;
     }
@@ -138,12 +139,12 @@ bool RangeSource::AnotherIsBetter(NodeId from, PartitionId id) const {
   if (!core_.IsOwner(id)) return false;
   bool better = false;
   if (core_.placement.moves()) {
-    const bool partial = core_.StandingOf(id) == Standing::kPartial &&
-                         !core_.IsProbablyWhole(from, id);
-    better = (filling || partial) && core_.AnotherIsWhole(id);
+    const bool partial = core_.quorum.StandingOf(id) == Standing::kPartial &&
+                         !core_.quorum.IsProbablyWhole(from, id);
+    better = (filling || partial) && core_.quorum.AnotherIsWhole(id);
   } else if (filling) {
     better = std::ranges::any_of(core_.OtherOwners(id), [&](NodeId node) {
-      return core_.IsUp(node) && core_.IsProbablyWhole(node, id);
+      return core_.peers.IsUp(node) && core_.quorum.IsProbablyWhole(node, id);
     });
   }
   // Who has all that the whole have asks for what they lack, too.
@@ -180,7 +181,8 @@ void RangeSource::Answer(NodeId from, PartitionId id, const RangeQuery& query,
   size_t bytes = 0;
   // Requests wait behind a large answer, which only distance makes necessary.
   const bool keeps_it_short =
-      pace_.has_requests() && core_.RoundTripTo(from) == absl::ZeroDuration();
+      pace_.has_requests() &&
+      core_.peers.RoundTripTo(from) == absl::ZeroDuration();
   const size_t chunks = std::clamp<size_t>(
       query.chunks, 1, keeps_it_short ? 1 : RangeQuery::kChunksMax);
   const size_t bytes_max = chunks * core_.options.range_chunk_bytes;
@@ -239,8 +241,7 @@ RangeAnswer RangeSource::SliceIfLarge(NodeId to, PartitionId id,
   const size_t slice_bytes = DOVETAIL_BUGGIFY("ranges: a slice for each entry")
                                  ? 1
                                  : core_.options.range_slice_bytes;
-  if (!core_.Supports(to, Feature::kRowSlices) ||
-      !SlicedAnswer::IsNeeded(answer, slice_bytes)) {
+  if (!SlicedAnswer::IsNeeded(answer, slice_bytes)) {
     return answer;
   }
   DOVETAIL_MARK("ranges: a row goes in slices");

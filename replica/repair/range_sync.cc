@@ -25,6 +25,39 @@ constexpr size_t kPrintsPerQuery = 1024;
 // Keys that are named in it, about: one may take 200 KB.
 constexpr size_t kQueryBytesMax = 1 << 20;
 
+// How much of the partition has come. Keys are spread evenly by their hash, but
+// for those of a large object, which has one: nobody says how many there are.
+// So where a leaf that is not done has far more rows than others, as many are
+// expected in all as there were events, which is right for what was added once,
+// and else too many.
+double FractionDone(const Partition& partition, uint32_t partitions) {
+  constexpr int64_t kFew = 256;
+  const KeyRange all = partition.rows().RowRange();
+  uint32_t leaves = 0;
+  int64_t in_part = 0;  // rows of the largest leaf that is done in part
+  for (const KeyRange& done : partition.repair().progress().done.All()) {
+    uint32_t end = kLeavesPerPartition;
+    if (done.end != all.end) {
+      end = LeafOfRowKey(done.end, partitions);
+      in_part = std::max(
+          in_part,
+          partition.rows().sums().leaf(static_cast<uint16_t>(end)).count);
+    }
+    leaves +=
+        end -
+        (done.begin == all.begin ? 0 : LeafOfRowKey(done.begin, partitions));
+  }
+  const double by_keys = static_cast<double>(leaves) / kLeavesPerPartition;
+  const int64_t rows = partition.rows().sums().total().count;
+  const int64_t even = (rows - in_part) / std::max<int64_t>(1, leaves);
+  if (in_part <= 2 * even + kFew) return by_keys;
+  const size_t events =
+      partition.repair().progress().common.compact().applied.dot_count();
+  return std::min(1 - 1.0 / kLeavesPerPartition,
+                  static_cast<double>(rows) /
+                      static_cast<double>(std::max<size_t>(1, events)));
+}
+
 }  // namespace
 
 // --- The replica that lacks something ----------------------------------------
@@ -133,18 +166,17 @@ void RangeSync::Round(Now now) {
 
 std::vector<NodeId> RangeSync::SourcesAmong(std::vector<NodeId> nodes,
                                             PartitionId id) const {
-  if (core_.placement.moves() && core_.AnotherIsWhole(id)) {
-    std::erase_if(
-        nodes, [&](NodeId node) { return !core_.IsProbablyWhole(node, id); });
+  if (core_.placement.moves() && core_.quorum.AnotherIsWhole(id)) {
+    std::erase_if(nodes, [&](NodeId node) {
+      return !core_.quorum.IsProbablyWhole(node, id);
+    });
   } else if (core_.placement.moves()) {
     DOVETAIL_MARK("ranges: nobody is whole, so all are sources");
-    for (auto said = core_.standings.lower_bound({id, NodeId{}});
-         said != core_.standings.end() && said->first.first == id; ++said) {
-      const NodeId node = said->first.second;
+    for (const NodeId node : core_.quorum.ReportersOf(id)) {
       if (!core_.placement.Concerns(node, id)) nodes.push_back(node);
     }
   }
-  std::erase_if(nodes, [&](NodeId node) { return !core_.IsUp(node); });
+  std::erase_if(nodes, [&](NodeId node) { return !core_.peers.IsUp(node); });
   return nodes;
 }
 
@@ -299,9 +331,8 @@ void RangeSync::SendQuery(PartitionId id, Session& session, Now now) {
 
 void RangeSync::Send(PartitionId id, Session& session, RangeQuery query,
                      Now now) {
-  if (session.kind == Kind::kCatchUp &&
-      core_.Supports(session.source, Feature::kWideArea)) {
-    if (core_.RoundTripTo(session.source) > absl::ZeroDuration()) {
+  if (session.kind == Kind::kCatchUp) {
+    if (core_.peers.RoundTripTo(session.source) > absl::ZeroDuration()) {
       query.chunks = window_.ChunksFor(CountTransfers());
     } else if (pace_.is_unthrottled()) {
       query.chunks = TransferWindow::ChunksWhileIdle(
@@ -312,7 +343,7 @@ void RangeSync::Send(PartitionId id, Session& session, RangeQuery query,
   session.asked_at = now.steady;
   // TCP's slow start may take several round trips for one answer.
   session.deadline =
-      now.steady + kPatience + 4 * core_.AllowanceFor(session.source);
+      now.steady + kPatience + 4 * core_.peers.AllowanceFor(session.source);
   core_.Send(session.source, id, std::move(query));
 }
 
@@ -335,8 +366,8 @@ void RangeSync::OnAnswer(NodeId from, PartitionId id, RangeAnswer answer,
   if (!answer.status.ok()) {
     DOVETAIL_MARK("ranges: a source cannot answer");
     // Who is being filled may wait for this very node to be mended.
-    if (session.kind == Kind::kMend && !core_.IsProbablyWhole(from, id) &&
-        !session.gathered.next() &&
+    if (session.kind == Kind::kMend &&
+        !core_.quorum.IsProbablyWhole(from, id) && !session.gathered.next() &&
         !DOVETAIL_MUTANT("mend: waits for who is being filled")) {
       DOVETAIL_MARK("mend: who is being filled gives nothing back");
       lacking_[id].insert(from);
@@ -346,7 +377,7 @@ void RangeSync::OnAnswer(NodeId from, PartitionId id, RangeAnswer answer,
   const absl::Duration next =
       session.kind == Kind::kCatchUp ? Pace(id, answer, now) : now.steady;
   session.failures = 0;
-  const absl::Duration round_trip = core_.RoundTripTo(from);
+  const absl::Duration round_trip = core_.peers.RoundTripTo(from);
   if (session.kind == Kind::kCatchUp) {
     window_.OnAnswer(from, session.chunks, round_trip,
                      std::max(next, now.steady) - session.asked_at);
@@ -431,7 +462,7 @@ void RangeSync::OnPeerDown(NodeId peer, Now /*now*/) {
 
 void RangeSync::OnPlacement(Now /*now*/) {
   EndWhere([&](PartitionId id, const Session& session) {
-    return !core_.IsOwner(id) || !core_.IsUp(session.source);
+    return !core_.IsOwner(id) || !core_.peers.IsUp(session.source);
   });
 }
 
@@ -488,6 +519,19 @@ absl::Duration RangeSync::next_deadline() const {
     next = std::min(next, session.deadline);
   }
   return next;
+}
+
+Transfer RangeSync::ProgressOf(PartitionId id) const {
+  Transfer transfer;
+  transfer.partition = id;
+  const auto session = sessions_.find(id);
+  if (session != sessions_.end()) transfer.source = session->second.source;
+  const auto bytes = bytes_.find(id);
+  if (bytes != bytes_.end()) transfer.bytes = bytes->second;
+  const Partition& partition = core_.Get(id);
+  if (!partition.repair().progress().active) return transfer;
+  transfer.ranges_done = FractionDone(partition, core_.placement.partitions());
+  return transfer;
 }
 
 }  // namespace dovetail::replica

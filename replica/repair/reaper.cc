@@ -25,24 +25,26 @@ constexpr size_t kObjectsInFlightMax = 2048;
 bool Reaper::IsMine(const Partition& partition) const {
   const PartitionId id = partition.id();
   const NodeId self = core_.identity.self;
-  if (!core_.IsOwner(id) || core_.StandingOf(id) != Standing::kComplete ||
+  if (!core_.IsOwner(id) ||
+      core_.quorum.StandingOf(id) != Standing::kComplete ||
       !partition.state().May(Use::kRead) ||
       !partition.state().May(Use::kMint)) {
     return false;
   }
   for (const NodeId owner : core_.placement.Owners(id)) {
     if (owner == self) return true;
-    if (core_.IsUp(owner) && core_.IsProbablyWhole(owner, id)) return false;
+    if (core_.peers.IsUp(owner) && core_.quorum.IsProbablyWhole(owner, id))
+      return false;
   }
   return false;
 }
 
 uint64_t Reaper::LatestClockMs(Now now) const {
-  return std::max(now.wall_ms, core_.peer_clocks.Time(now));
+  return std::max(now.wall_ms, core_.peers.clocks().Time(now));
 }
 
 uint64_t Reaper::UntilMs(PartitionId partition, Now now) const {
-  const PeerClocks::Agreement agreement = core_.peer_clocks.Ask(
+  const PeerClocks::Agreement agreement = core_.peers.clocks().Ask(
       core_.identity.self, core_.placement.Owners(partition),
       core_.options.expiry_clock_agreement, now);
   if (agreement != PeerClocks::Agreement::kAgrees &&

@@ -17,9 +17,9 @@ constexpr int64_t kSettlingPeriods = 3;
 absl::Duration RemoteSummaries::PauseFor(NodeId peer,
                                          PartitionId partition) const {
   const Placement& placement = core_.placement;
-  if (!core_.IsRemote(peer) || !core_.Supports(peer, Feature::kWideArea) ||
-      !core_.IsOwner(partition) || !placement.Owns(peer, partition) ||
-      core_.StandingOf(partition) != Standing::kComplete)
+  if (!core_.peers.IsRemote(peer) || !core_.IsOwner(partition) ||
+      !placement.Owns(peer, partition) ||
+      core_.quorum.StandingOf(partition) != Standing::kComplete)
     return absl::ZeroDuration();
   const auto owners_beside = [&](NodeId node) -> int64_t {
     return std::ranges::count_if(
@@ -78,7 +78,7 @@ void RemoteSummaries::OnPeerDown(NodeId peer) {
   std::erase_if(links_,
                 [peer](const auto& link) { return link.first.second == peer; });
   // It may have been a relay that had not passed everything on.
-  if (!core_.IsRemote(peer))
+  if (!core_.peers.IsRemote(peer))
     alert_until_ =
         core_.steady + kSettlingPeriods * core_.options.sync_period_min;
 }

@@ -31,7 +31,8 @@ std::vector<std::string> ResetRows::TakeUntil(absl::Duration until,
 
 bool Retirer::HasAll(const Partition& partition) const {
   const PartitionId id = partition.id();
-  return core_.IsOwner(id) && core_.StandingOf(id) == Standing::kComplete &&
+  return core_.IsOwner(id) &&
+         core_.quorum.StandingOf(id) == Standing::kComplete &&
          !partition.repair().lacks_rows();
 }
 
@@ -78,7 +79,7 @@ void Retirer::CallRolls(Now now) {
     }
     if (!HasAll(*partition)) continue;
     Known& known = known_[partition->id()];
-    if (!core_.IsFirstOwner(partition->id()) && !known.left_by_others) {
+    if (!core_.quorum.IsFirstOwner(partition->id()) && !known.left_by_others) {
       if (now.steady < known.kept_since + kOthersRetireIn) continue;
       known.left_by_others = true;
       LookAgain(known, now.steady);
@@ -189,7 +190,7 @@ void Retirer::Publish(const Partition& partition,
                 minted.events.first, minted.events.count, 0);
   // Whoever misses it gets it by the next sync.
   for (const NodeId owner : core_.OwnersAndBefore(id)) {
-    if (!core_.IsUp(owner)) continue;
+    if (!core_.peers.IsUp(owner)) continue;
     core_.Send(owner, id, Replicate{minted.delta, false});
   }
 }

@@ -10,12 +10,12 @@
 namespace dovetail::replica {
 
 bool RollCaller::IsAlone() const {
-  return core_.placement.members().size() == 1 && core_.peers_up.empty();
+  return core_.placement.members().size() == 1 && core_.peers.linked().empty();
 }
 
 bool RollCaller::IsAlive(crdt::ActorId process) const {
   return process == core_.identity.actor ||
-         std::any_of(core_.peers_up.begin(), core_.peers_up.end(),
+         std::any_of(core_.peers.linked().begin(), core_.peers.linked().end(),
                      [&](const auto& peer) { return peer.second == process; });
 }
 
@@ -36,11 +36,8 @@ std::optional<Processes> RollCaller::Present() const {
       present[node] = core_.identity.actor;
       continue;
     }
-    const auto link = core_.peers_up.find(node);
-    if (link == core_.peers_up.end() ||
-        !core_.Supports(node, Feature::kActorRetirement)) {
-      return std::nullopt;
-    }
+    const auto link = core_.peers.linked().find(node);
+    if (link == core_.peers.linked().end()) return std::nullopt;
     present[node] = link->second;
   }
   return present;
@@ -57,7 +54,7 @@ void RollCaller::OnPeerUp(NodeId peer) {
   if (DOVETAIL_MUTANT("roll: a process that returns stays terminated")) return;
   // A former member may have been isolated rather than stopped.
   for (const auto& partition : core_.partitions)
-    partition->entries().over.erase(core_.peers_up.at(peer));
+    partition->entries().over.erase(core_.peers.linked().at(peer));
 }
 
 void RollCaller::Round() {
@@ -111,7 +108,7 @@ bool RollCaller::Call(Partition& partition) {
 void RollCaller::OnQuestion(NodeId from, PartitionId partition,
                             const RollQuestion& question) {
   const Partition& mine = core_.Get(partition);
-  Processes links = core_.peers_up;
+  Processes links = core_.peers.linked();
   links[core_.identity.self] = core_.identity.actor;
   core_.Send(from, partition,
              AnswerRoll(question, {core_.placement.ring(), std::move(links),

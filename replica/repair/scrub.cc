@@ -387,7 +387,7 @@ void Scrub::LookAtIndex(uint64_t entries) {
   core_.ReadInBackground(
       [from = index_at_, entries, required = index_pace_.required_slice(),
        partitions = core_.placement.partitions(),
-       by_slot = core_.features.Has(Feature::kRedis)](Storage& storage) {
+       by_slot = core_.flags.redis](Storage& storage) {
         return ReadIndexSlice(storage, from, entries, required, partitions,
                               by_slot);
       },
@@ -432,7 +432,7 @@ void Scrub::LookAtEntry(const crdt::ObjectId& object) {
   // their entry they would pass for corrupt.
   const PartitionId other =
       PartitionOf(object.bucket, object.key, core_.placement.partitions(),
-                  !core_.features.Has(Feature::kRedis));
+                  !core_.flags.redis);
   if (other != id) {
     const auto header = core_.storage.Get(
         Family::kRows, core_.KeyOf(other, object).HeaderKey());

@@ -17,10 +17,10 @@ constexpr uint64_t kAttemptsPerSource = 2;
 
 bool SourceChoice::HasNearer(NodeId peer, PartitionId partition,
                              absl::FunctionRef<bool(NodeId)> has_more) {
-  if (!core_.IsRemote(peer) || !core_.IsOwner(partition)) return false;
+  if (!core_.peers.IsRemote(peer) || !core_.IsOwner(partition)) return false;
   if (std::ranges::none_of(core_.OwnersAndBefore(partition), [&](NodeId node) {
-        return !core_.IsRemote(node) && core_.IsUp(node) &&
-               core_.IsProbablyWhole(node, partition) && has_more(node);
+        return !core_.peers.IsRemote(node) && core_.peers.IsUp(node) &&
+               core_.quorum.IsProbablyWhole(node, partition) && has_more(node);
       })) {
     precedence_.erase(partition);
     return false;
@@ -35,7 +35,7 @@ bool SourceChoice::HasNearer(NodeId peer, PartitionId partition,
 }
 
 absl::Duration SourceChoice::PullDeadline(NodeId peer) const {
-  return core_.steady + kPullPatience + core_.AllowanceFor(peer);
+  return core_.steady + kPullPatience + core_.peers.AllowanceFor(peer);
 }
 
 bool SourceChoice::MayPullFrom(NodeId peer, PartitionId partition) {
@@ -44,7 +44,8 @@ bool SourceChoice::MayPullFrom(NodeId peer, PartitionId partition) {
   if (pull.from != peer) {
     const bool is_silent = pull.until < core_.steady;
     DOVETAIL_MARK_IF("sync: a source is given up for another", is_silent);
-    const bool is_nearer = core_.IsRemote(pull.from) && !core_.IsRemote(peer) &&
+    const bool is_nearer = core_.peers.IsRemote(pull.from) &&
+                           !core_.peers.IsRemote(peer) &&
                            core_.steady >= pull.streams_until;
     if (!is_silent && !is_nearer &&
         !DOVETAIL_BUGGIFY("sync: two sources at once")) {
@@ -87,12 +88,12 @@ NodeId SourceChoice::Pick(PartitionId partition,
                           absl::Span<const NodeId> candidates) {
   absl::Duration nearest_region = absl::InfiniteDuration();
   for (const NodeId node : candidates) {
-    if (core_.IsRemote(node))
-      nearest_region = std::min(nearest_region, core_.RoundTripTo(node));
+    if (core_.peers.IsRemote(node))
+      nearest_region = std::min(nearest_region, core_.peers.RoundTripTo(node));
   }
   std::map<NodeId, uint64_t>& attempts = attempts_[partition];
   const NodeId picked = std::ranges::min(candidates, {}, [&](NodeId node) {
-    const auto [is_remote, round_trip] = core_.DistanceTo(node);
+    const auto [is_remote, round_trip] = core_.peers.DistanceTo(node);
     // Measurements of one distance differ by less.
     const bool is_farther = round_trip > 1.25 * nearest_region;
     return std::tuple(attempts[node] / kAttemptsPerSource,

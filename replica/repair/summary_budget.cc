@@ -13,9 +13,10 @@ void SummaryBudget::BeginRound(const ShardCore& core) {
     const size_t index = (first + i) % slots_.size();
     const Partition& partition = *core.partitions[index];
     Slot& slot = slots_[index];
-    const bool counts = slot.sequence != partition.log().sequence() &&
-                        !core.placement.moves() &&
-                        core.StandingOf(partition.id()) == Standing::kComplete;
+    const bool counts =
+        slot.sequence != partition.log().sequence() &&
+        !core.placement.moves() &&
+        core.quorum.StandingOf(partition.id()) == Standing::kComplete;
     slot.deferred = counts && budget == 0;
     DOVETAIL_MARK_IF("sync: a summary waits for a later round", slot.deferred);
     if (slot.deferred) continue;

@@ -1,9 +1,12 @@
 #include "replica/repair/sync.h"
 
 #include <algorithm>
+#include <map>
 #include <utility>
+#include <vector>
 
 #include "crdt/hooks.h"
+#include "replica/measure/sync_lag.h"
 #include "replica/shard/round_slices.h"
 
 namespace dovetail::replica {
@@ -31,6 +34,9 @@ void AdaptToFolds(const Partition& partition,
   summary.durable = partition.log().durable().Covered(summary.applied);
 }
 
+// A write that waits for half a second gets several attempts.
+constexpr absl::Duration kRequestPullPauseMax = absl::Milliseconds(100);
+
 }  // namespace
 
 void Sync::Open(Now now) {
@@ -50,7 +56,7 @@ bool Sync::Concerns(NodeId peer, const Partition& partition) const {
   }
   // Who holds it until others have all of it has to hear when they do.
   const auto known = peers_.find({id, peer});
-  return core_.StandingOf(id) != Standing::kComplete ||
+  return core_.quorum.StandingOf(id) != Standing::kComplete ||
          (known != peers_.end() && known->second.told_of_less);
 }
 
@@ -59,11 +65,11 @@ void Sync::OnPlacement(Now now) {
     return !core_.placement.Concerns(entry.first.second, entry.first.first);
   });
   for (auto& [name, peer] : peers_) peer.heard = false;
-  core_.standings.clear();
-  core_.exact_standings.clear();
+  core_.quorum.ForgetReports();
   sources_.OnPlacement();
   remote_.OnPlacement();
-  for (const auto& [peer, incarnation] : core_.peers_up) OnPeerUp(peer, now);
+  for (const auto& [peer, incarnation] : core_.peers.linked())
+    OnPeerUp(peer, now);
 }
 
 void Sync::OnPeerUp(NodeId peer, Now now) {
@@ -94,7 +100,7 @@ void Sync::SendSummary(NodeId peer, PartitionId id, bool answer, bool periodic,
   DOVETAIL_MARK_IF("sync: nothing is said of what is damaged",
                    partition.state().quarantined());
   if (partition.state().quarantined()) return;
-  const Standing standing = core_.StandingOf(id);
+  const Standing standing = core_.quorum.StandingOf(id);
   PeerState& state = peers_[{id, peer}];
   state.sent_version = partition.version();
   state.told_of_less = standing != Standing::kComplete;
@@ -107,7 +113,7 @@ void Sync::SendSummary(NodeId peer, PartitionId id, bool answer, bool periodic,
                   answer && !DOVETAIL_BUGGIFY("sync: wants no answer"),
                   core_.IsOwner(id),
                   periodic,
-                  core_.AnswerStamp(),
+                  core_.quorum.AnswerStamp(),
                   partition.StateDigest(),
                   standing,
                   core_.time.wall_ms};
@@ -115,10 +121,8 @@ void Sync::SendSummary(NodeId peer, PartitionId id, bool answer, bool periodic,
     AdaptToFolds(partition,
                  state.owner ? crdt::EventSet() : state.applied.compact(),
                  summary);
-  if (core_.Supports(peer, Feature::kTokenCheckpoints))
-    summary.seals = partition.seals();
-  summary.declines = fetch != Fetch::kAlways && core_.IsRemote(peer) &&
-                     core_.Supports(peer, Feature::kWideArea) &&
+  summary.seals = partition.seals();
+  summary.declines = fetch != Fetch::kAlways && core_.peers.IsRemote(peer) &&
                      (fetch == Fetch::kNever || HasNearerSource(peer, id) ||
                       sources_.IsStreamingFromAnother(peer, id));
   core_.Send(peer, id, std::move(summary));
@@ -126,7 +130,7 @@ void Sync::SendSummary(NodeId peer, PartitionId id, bool answer, bool periodic,
 
 void Sync::TellAll(PartitionId partition) {
   for (NodeId node : core_.OwnersAndBefore(partition)) {
-    if (!core_.IsUp(node)) continue;
+    if (!core_.peers.IsUp(node)) continue;
     SendSummary(node, partition, /*answer=*/false, /*periodic=*/false);
   }
 }
@@ -134,8 +138,8 @@ void Sync::TellAll(PartitionId partition) {
 void Sync::OnSummary(NodeId from, PartitionId id, const Summary& summary,
                      Now now) {
   Partition& partition = core_.Get(id);
-  core_.peer_clocks.Heard(from, summary.wall_ms, now,
-                          now.steady - core_.opened);
+  core_.peers.clocks().Heard(from, summary.wall_ms, now,
+                             now.steady - core_.opened);
   if (partition.state().quarantined()) return;
   PeerState& state = peers_[{id, from}];
   const Coverage theirs(summary.applied, partition.folds());
@@ -150,14 +154,7 @@ void Sync::OnSummary(NodeId from, PartitionId id, const Summary& summary,
   state.owner = summary.pull;
   state.ring = summary.ring;
   state.standing = summary.standing;
-  if (!IsNewerRing(core_.placement.ring(), summary.ring)) {
-    core_.standings[{id, from}] = summary.standing;
-  }
-  if (core_.placement.voted() && core_.placement.moves()) {
-    core_.exact_standings.erase({id, from});
-    if (summary.ring == core_.placement.ring())
-      core_.exact_standings[{id, from}] = summary.standing;
-  }
+  core_.quorum.OnReport(id, from, summary.ring, summary.standing);
   state.lag.OnTheirs();
   remote_.OnSummary(from, partition, theirs);
 
@@ -201,8 +198,7 @@ void Sync::Answer(NodeId from, const Partition& partition,
   }
   if (!summary.answer) return;
   const bool lacks = !partition.applied().Covers(summary.applied);
-  const bool wants_seals = core_.Supports(from, Feature::kTokenCheckpoints) &&
-                           !partition.seals().IsSubsetOf(summary.seals);
+  const bool wants_seals = !partition.seals().IsSubsetOf(summary.seals);
   if (!lacks && summary.pull && !filled && !wants_seals) return;
   DOVETAIL_MARK_IF("sync: a stand-in hears that all is here",
                    !lacks && !summary.pull);
@@ -215,7 +211,7 @@ bool Sync::HasNearerSource(NodeId peer, PartitionId id) {
   return sources_.HasNearer(peer, id, [&](NodeId near) {
     const auto state = peers_.find({id, near});
     return state == peers_.end() || !state->second.heard
-               ? core_.StandingOf(id) == Standing::kPartial
+               ? core_.quorum.StandingOf(id) == Standing::kPartial
                : !core_.Get(id).applied().Covers(
                      state->second.applied.compact());
   });
@@ -260,7 +256,7 @@ void Sync::Stream(NodeId peer, PartitionId id, crdt::EventSet missing) {
   if (chunk.deltas.empty() && chunk.unlogged.empty()) return;
   found.UnionWith(chunk.unlogged);
   NoteStreamed(state, found);
-  state.stream_again_at += core_.RoundTripTo(peer);
+  state.stream_again_at += core_.peers.RoundTripTo(peer);
   if (DOVETAIL_BUGGIFY("sync: more, though that was all")) chunk.more = true;
   core_.stats.sync_deltas_sent += chunk.deltas.size();
   pace().Moved(rows, bytes, core_.steady);
@@ -271,7 +267,7 @@ void Sync::ResumeStream(NodeId peer, PartitionId id,
                         const crdt::EventSet& missing) {
   const Partition& partition = core_.Get(id);
   const auto state = peers_.find({id, peer});
-  if (state == peers_.end() || !core_.IsUp(peer) ||
+  if (state == peers_.end() || !core_.peers.IsUp(peer) ||
       partition.state().quarantined())
     return;
   Stream(peer, id,
@@ -320,10 +316,10 @@ void Sync::OnUnlogged(NodeId from, PartitionId id,
   crdt::EventSet out_of_reach = lacking;
   std::vector<NodeId> sources = {from};
   for (NodeId owner : core_.OwnersAndBefore(id)) {
-    if (owner == from || !core_.IsUp(owner) || HasNearerSource(owner, id))
+    if (owner == from || !core_.peers.IsUp(owner) || HasNearerSource(owner, id))
       continue;
     const PeerState& peer = peers_[{id, owner}];
-    if (peer.heard && core_.IsProbablyWhole(owner, id) &&
+    if (peer.heard && core_.quorum.IsProbablyWhole(owner, id) &&
         peer.applied.In(partition.folds()).Covers(lacking))
       sources.push_back(owner);
     // What it has folded it does not stream.
@@ -347,19 +343,20 @@ void Sync::OnUnlogged(NodeId from, PartitionId id,
 
 void Sync::LookForRanges(NodeId from, PartitionId id, Now now) {
   const auto peer = peers_.find({id, from});
-  if (peer == peers_.end() || !core_.IsUp(from)) return;
+  if (peer == peers_.end() || !core_.peers.IsUp(from)) return;
   const crdt::EventSet unlogged = peer->second.unlogged;
   OnUnlogged(from, id, unlogged, now);
 }
 
 bool Sync::MayBeSource(NodeId node, PartitionId partition) const {
-  if (!core_.placement.moves() || core_.IsProbablyWhole(node, partition)) {
+  if (!core_.placement.moves() ||
+      core_.quorum.IsProbablyWhole(node, partition)) {
     return true;
   }
   // It may have what is nowhere else: an owner that lost its place while it
   // took writes, or where rings followed one another before anything had come.
-  if (core_.IsProbablyWhole(core_.identity.self, partition) ||
-      !core_.AnotherIsWhole(partition)) {
+  if (core_.quorum.IsProbablyWhole(core_.identity.self, partition) ||
+      !core_.quorum.AnotherIsWhole(partition)) {
     return true;
   }
   // Who has nothing but a part is asked last.
@@ -379,8 +376,8 @@ bool Sync::HasAllOfWhole(NodeId node, PartitionId partition) const {
   const std::vector<NodeId> nodes = core_.OwnersAndBefore(partition);
   return std::none_of(nodes.begin(), nodes.end(), [&](NodeId whole) {
     const crdt::EventSet* const there = applied_at(whole);
-    return there != nullptr && core_.IsUp(whole) &&
-           core_.IsProbablyWhole(whole, partition) &&
+    return there != nullptr && core_.peers.IsUp(whole) &&
+           core_.quorum.IsProbablyWhole(whole, partition) &&
            !Coverage(*its, core_.Get(partition).folds()).Covers(*there);
   });
 }
@@ -405,11 +402,11 @@ void Sync::OnTimers(Now now) {
     for (NodeId peer : core_.placement.Owners(id)) {
       if (peer == core_.identity.self) continue;
       LookAtLag(peer, *partition, now);
-      if (!core_.IsUp(peer)) continue;
+      if (!core_.peers.IsUp(peer)) continue;
       if (Concerns(peer, *partition)) RoundWith(peer, *partition, now);
     }
     for (NodeId peer : core_.placement.Before(id)) {
-      if (core_.placement.Owns(peer, id) || !core_.IsUp(peer)) continue;
+      if (core_.placement.Owns(peer, id) || !core_.peers.IsUp(peer)) continue;
       if (Concerns(peer, *partition)) RoundWith(peer, *partition, now);
     }
     if (DOVETAIL_BUGGIFY("sync: settled a round later")) continue;
@@ -443,10 +440,11 @@ void Sync::RoundWith(NodeId peer, Partition& partition, Now now) {
     state.period = core_.options.sync_period_max;
     state.next_send = now.steady + state.period;
   }
-  SendSummary(peer, partition.id(),
-              /*answer=*/!equal || !core_.IsOwner(partition.id()) ||
-                  core_.StandingOf(partition.id()) != Standing::kComplete,
-              /*periodic=*/true);
+  SendSummary(
+      peer, partition.id(),
+      /*answer=*/!equal || !core_.IsOwner(partition.id()) ||
+          core_.quorum.StandingOf(partition.id()) != Standing::kComplete,
+      /*periodic=*/true);
 }
 
 const Sync::PeerState* Sync::WordOf(NodeId owner, PartitionId partition) const {
@@ -473,7 +471,7 @@ crdt::EventSet Sync::StableEvents(PartitionId partition,
   crdt::EventSet stable =
       hasty ? mine.applied().compact() : mine.log().DurableEvents();
   for (NodeId owner : core_.OtherOwners(partition)) {
-    if (kept_for == KeptFor::kReachable && !core_.IsUp(owner)) continue;
+    if (kept_for == KeptFor::kReachable && !core_.peers.IsUp(owner)) continue;
     const PeerState* peer = WordOf(owner, partition);
     DOVETAIL_MARK_IF("truncate: waits for an owner never heard of",
                      peer == nullptr);
@@ -504,7 +502,7 @@ std::vector<NodeId> Sync::OutsidersAhead(PartitionId partition) const {
   for (auto peer = peers_.lower_bound({partition, NodeId{}});
        peer != peers_.end() && peer->first.first == partition; ++peer) {
     const NodeId node = peer->first.second;
-    if (core_.placement.Concerns(node, partition) || !core_.IsUp(node)) {
+    if (core_.placement.Concerns(node, partition) || !core_.peers.IsUp(node)) {
       continue;
     }
     const Word word = WordOfAny(node, partition);
@@ -560,6 +558,136 @@ uint32_t Sync::OwnersThatHave(PartitionId partition,
     owners += has ? 1 : 0;
   }
   return owners;
+}
+
+void Sync::Nudge(NodeId peer, PartitionId partition) {
+  if (Concerns(peer, core_.Get(partition))) PullFrom(peer, partition);
+}
+
+void Sync::PullFrom(NodeId peer, PartitionId partition) {
+  if (!core_.IsOwner(partition) && !Concerns(peer, core_.Get(partition)))
+    return;
+  if (!TakeNudge(peer, partition)) return;
+  const bool is_whole =
+      core_.quorum.IsProbablyWhole(core_.identity.self, partition);
+  SendSummary(peer, partition, /*answer=*/true, /*periodic=*/false,
+              is_whole ? Fetch::kAlways : Fetch::kIfBestSource);
+}
+
+void Sync::PullForRequest(NodeId peer, PartitionId partition) {
+  PeerState& state = peers_[{partition, peer}];
+  if (core_.steady >= state.next_pull_for_request)
+    state.next_nudge = std::min(state.next_nudge, core_.steady);
+  PullFrom(peer, partition);
+}
+
+bool Sync::TakeNudge(NodeId peer, PartitionId partition) {
+  PeerState& state = peers_[{partition, peer}];
+  const absl::Duration now = core_.steady;
+  DOVETAIL_MARK_IF("sync: nudged a moment ago", now < state.next_nudge);
+  if (now < state.next_nudge &&
+      !DOVETAIL_MUTANT("sync: every nudge is an exchange")) {
+    return false;
+  }
+  // Nobody wanted one for as long again: whatever was in the way is over.
+  if (now >= state.next_nudge + state.nudge_pause) {
+    state.nudge_pause = kNudgePauseMin;
+  }
+  const absl::Duration answered = now + core_.peers.RoundTripTo(peer);
+  state.next_nudge = answered + state.nudge_pause;
+  state.next_pull_for_request = answered + kRequestPullPauseMax;
+  state.nudge_pause =
+      std::min(2 * state.nudge_pause,
+               std::max(kNudgePauseMin, core_.options.sync_period_min));
+  return true;
+}
+
+void LagMark::Look(const crdt::EventSet& mine, uint64_t version,
+                   const crdt::EventSet& theirs, absl::Duration now) {
+  Look(
+      mine, version,
+      [&](const crdt::EventSet& some) { return some.IsSubsetOf(theirs); }, now);
+}
+
+void LagMark::Look(const crdt::EventSet& mine, uint64_t version,
+                   absl::FunctionRef<bool(const crdt::EventSet&)> has,
+                   absl::Duration now) {
+  if (!looked_) has_all_until_ = now;  // of before nothing is known
+  looked_ = true;
+  level_ = IsLevelAt(version) || has(mine);
+  version_ = version;
+  if (level_) {
+    has_all_until_ = now;
+    marked_ = false;
+    mark_ = {};
+    return;
+  }
+  if (marked_ && !has(mark_)) return;
+  if (marked_) has_all_until_ = marked_at_;
+  marked_ = true;
+  mark_ = mine;
+  marked_at_ = now;
+}
+
+void Sync::LookAtLag(NodeId peer, const Partition& partition, Now now) {
+  const auto it = peers_.find({partition.id(), peer});
+  if (it == peers_.end() || !it->second.heard) return;
+  it->second.lag.Look(
+      partition.applied().compact(), partition.version(),
+      [&](const crdt::EventSet& some) {
+        return it->second.applied.In(partition.folds()).Covers(some);
+      },
+      now.steady);
+}
+
+std::vector<SyncLag> Sync::Lags() const {
+  std::map<NodeId, SyncLag> lags;
+  for (const auto& partition : core_.partitions) {
+    for (NodeId peer : core_.placement.Owners(partition->id())) {
+      if (peer == core_.identity.self || !Concerns(peer, *partition)) continue;
+      SyncLag& lag = lags[peer];
+      lag.peer = peer;
+      const auto it = peers_.find({partition->id(), peer});
+      if (it == peers_.end() || !it->second.heard) {
+        ++lag.partitions_unheard;
+        continue;
+      }
+      const crdt::EventSet& mine = partition->applied().compact();
+      const Coverage theirs = it->second.applied.In(partition->folds());
+      if (it->second.lag.IsLevelAt(partition->version()) || theirs.Covers(mine))
+        continue;
+      ++lag.partitions_behind;
+      lag.events += theirs.Missing(mine).dot_count();
+      if (remote_.KeepsUp(peer, partition->id())) continue;
+      lag.has_all_until =
+          std::min(lag.has_all_until, it->second.lag.has_all_until());
+    }
+  }
+  std::vector<SyncLag> all;
+  for (const auto& [peer, lag] : lags) all.push_back(lag);
+  return all;
+}
+
+crdt::EventSet Sync::Backlog(PartitionId partition) const {
+  crdt::EventSet backlog;
+  if (!core_.RoomOnDisk(SpaceUse::kRepair).ok() ||
+      DOVETAIL_MUTANT("ttl: a backlog is not awaited"))
+    return backlog;
+  const Coverage applied = core_.Get(partition).applied();
+  for (auto it = peers_.lower_bound({partition, NodeId{}});
+       it != peers_.end() && it->first.first == partition; ++it) {
+    const NodeId node = it->first.second;
+    const PeerState& peer = it->second;
+    // A fallback node repeats its summary while it holds anything. If it drops
+    // or loses its hints, it only falls silent.
+    const bool is_outdated =
+        !core_.placement.Owns(node, partition) &&
+        core_.steady - peer.heard_at > 2 * core_.options.sync_period_max &&
+        !DOVETAIL_MUTANT("ttl: lost hints are awaited forever");
+    if (peer.heard && core_.peers.IsUp(node) && !is_outdated)
+      backlog.UnionWith(applied.Missing(peer.applied.compact()));
+  }
+  return backlog;
 }
 
 }  // namespace dovetail::replica

@@ -23,7 +23,8 @@ void DeferredAcks::SendDurable() {
     const auto& [to, id, events] = ack.first;
     const Partition& partition = core_.Get(id);
     if (partition.log().durable().Covers(events)) {
-      core_.Send(to, id, Ack{events, true, core_.AnswerStamp(), ack.second});
+      core_.Send(to, id,
+                 Ack{events, true, core_.quorum.AnswerStamp(), ack.second});
       return true;
     }
     // If its turn failed or its partition was dropped, it is sent again.

@@ -12,7 +12,7 @@ bool IsIntactAndComplete(const ShardCore& core, PartitionId partition) {
   const Partition& mine = core.Get(partition);
   return (mine.state().May(Use::kRead) && !mine.state().suspect() &&
           mine.repair().exact() &&
-          core.StandingOf(partition) == Standing::kComplete) ||
+          core.quorum.StandingOf(partition) == Standing::kComplete) ||
          DOVETAIL_MUTANT("digest reads: a damaged replica agrees");
 }
 

@@ -69,7 +69,7 @@ EventSearch SearchFor(const ShardCore& core, PartitionId partition,
   const std::vector<NodeId> others = core.OwnersAndBefore(partition);
   if (others.empty()) return EventSearch::kAskedAllOwners;
   return std::ranges::all_of(others,
-                             [&](NodeId node) { return core.IsUp(node); })
+                             [&](NodeId node) { return core.peers.IsUp(node); })
              ? EventSearch::kAllOwners
              : EventSearch::kSomeOwners;
 }

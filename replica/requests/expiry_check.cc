@@ -41,18 +41,17 @@ IfExpired WithoutMajority(const ShardCore& core, const WriteRequest& write,
   if (write.IsConditional()) return IfExpired::kRefuse;
   if (!write.offline) {
     const bool is_strict =
-        core.IsStrict(options) &&
+        core.quorum.IsStrict(options) &&
         !DOVETAIL_MUTANT("ttl: a strict write revives values");
     return is_strict ? IfExpired::kRefuse : IfExpired::kRevive;
   }
   // An edge asks for strict quorums only to learn when its write is safe.
   const auto is_strict = [&core](const crdt::Operation& one) {
-    return core.IsStrict(DefaultsOf(core, one.object.bucket));
+    return core.quorum.IsStrict(DefaultsOf(core, one.object.bucket));
   };
   if (std::ranges::any_of(write.operations, is_strict))
     return IfExpired::kRefuse;
-  return core.features.Has(Feature::kWriteTimes) ? IfExpired::kIgnore
-                                                 : IfExpired::kRevive;
+  return IfExpired::kIgnore;
 }
 
 absl::Status PrepareExpiry(Partition& partition, RequestId id,

@@ -79,8 +79,7 @@ absl::Status FollowPage::AddChanges(FollowAnswer::Part& part) {
             entry.ForEachName([&](const Journal::Name& name) {
               if (++names % kNamesPerRow == 0) ++work_;
               if (!status.ok() || bytes_ > kPageBytesHardMax) return;
-              if (!keys_.Has(name.bucket, name.key) || !IsKnown(name.type))
-                return;
+              if (!keys_.Has(name.bucket, name.key)) return;
               status = AddName(partition, name, changed);
             });
             part.unseen.EraseRun(entry.events);
@@ -143,10 +142,7 @@ absl::StatusOr<uint64_t> FollowPage::AddLeaf(Partition& partition,
   const uint64_t entry_rows =
       crdt::TotalOf(leaf) == nullptr ? 0 : crdt::TotalOf(leaf)->count;
   FollowedLeaf one{std::move(path)};
-  if (ask_.version == FollowVersion::k1) {
-    DOVETAIL_RETURN_IF_ERROR(
-        ExpandWhole(rows, followed.object, one.path, leaf));
-  } else if (entry_rows > 0) {
+  if (entry_rows > 0) {
     DOVETAIL_MARK("follow: an excerpt of a wide leaf");
     leaf.Erase(crdt::kTotalDot);
     one.scope = {true, {}};
@@ -242,9 +238,8 @@ absl::Status FollowPage::AddDifferences(
   const HeldPage& held = *ask_.compare;
   const LeafPlace from = held.from.value_or(LeafPlace());
   const auto wanted = [&](const crdt::ObjectId& object) {
-    return IsKnown(object.type) &&
-           partitions.contains(PartitionOf(object.bucket, object.key,
-                                           core_.placement.partitions()));
+    return partitions.contains(
+        PartitionOf(object.bucket, object.key, core_.placement.partitions()));
   };
   DOVETAIL_ASSIGN_OR_RETURN(const IndexedObjects here,
                             ScanSubscribed(core_.storage, {}, keys_,
@@ -290,7 +285,7 @@ absl::StatusOr<bool> FollowPage::CompareCut(const LeafPlace& from,
   }
   Partition& partition = core_.Get(PartitionOf(
       cut.object.bucket, cut.object.key, core_.placement.partitions()));
-  if (cut.total && ask_.version == FollowVersion::k2) {
+  if (cut.total) {
     absl::StatusOr<bool> goes_on = CompareTotal(partition, cut);
     partition.Note(goes_on.status());
     return goes_on;
@@ -400,8 +395,7 @@ absl::StatusOr<FollowPage::Run> FollowPage::ReadRun(Partition& partition,
          run.bytes >= bytes_max);
     if (run.cut_short) return false;
     crdt::Leaf fit = FitForAnswer(part.leaf);
-    const LeafWeight weight =
-        Weigh(from.object.type, part.path, fit, ask_.version);
+    const LeafWeight weight = Weigh(from.object.type, part.path, fit);
     run.sum += weight.sum;
     run.bytes += weight.bytes;
     end = part.end;
@@ -414,11 +408,9 @@ absl::StatusOr<FollowPage::Run> FollowPage::ReadRun(Partition& partition,
       leaves.back().leaf.Set(dot, tally);
     return true;
   };
-  DOVETAIL_RETURN_IF_ERROR(
-      ForEachLeafPart(partition.rows().objects(), from.object, from.after, last,
-                      ask_.version == FollowVersion::k1 ? WideLeaves::kWhole
-                                                        : WideLeaves::kEntries,
-                      add));
+  DOVETAIL_RETURN_IF_ERROR(ForEachLeafPart(partition.rows().objects(),
+                                           from.object, from.after, last,
+                                           WideLeaves::kEntries, add));
   work_ +=
       leaves.size() / 2 + entries / kScannedEntriesPerRow + (run.bytes >> 10);
   if (run.cut_short) run.followed.last = std::move(end);

@@ -38,7 +38,6 @@ class FollowPage {
   size_t work() const { return work_; }
 
  private:
-  bool IsKnown(crdt::Type type) const { return ask_.types.Has(type); }
   using Changed = std::map<crdt::ObjectId, FollowedObject>;
   // Leaves of one object as they were read.
   struct Run {

@@ -8,7 +8,7 @@
 #include "crdt/check.h"
 #include "crdt/hooks.h"
 #include "replica/requests/follow_page.h"
-#include "replica/requests/redis_opening.h"
+#include "replica/requests/request_checks.h"
 #include "replica/retry_after.h"
 
 namespace dovetail::replica {
@@ -71,8 +71,8 @@ void Follows::Start(FollowRequest request) {
     return fail(absl::InvalidArgumentError(
         absl::StrCat("there is no partition ", Index(ask.lead))));
   }
-  if (absl::Status known = CheckOpening(core_, ask); !known.ok()) {
-    return fail(std::move(known));
+  if (absl::Status valid = CheckRequest(core_.flags, ask); !valid.ok()) {
+    return fail(std::move(valid));
   }
   const absl::StatusOr<NodeId> owner = PickOwner(ask);
   if (!owner.ok()) return fail(owner.status());
@@ -81,36 +81,21 @@ void Follows::Start(FollowRequest request) {
                     {{}, static_cast<uint64_t>(request.id)},
                     std::move(request.ask)});
   }
-  if (ask.version != FollowVersion::k1 &&
-      !core_.Supports(*owner, Feature::kFolds)) {
-    return fail(absl::InvalidArgumentError(
-        absl::StrCat(core_.placement.NameOf(*owner),
-                     " supports only version 1 of the call")));
-  }
   if (passed_.size() >= kFollowsPassedMax) return fail(TooManyFollows());
   DOVETAIL_MARK("follow: passed on to an owner");
   const ReadTicket ticket{core_.identity.actor, next_ticket_++};
   passed_[ticket.sequence] = {request.id, *owner,
                               core_.steady + ask.wait + kFollowPatience};
   core_.Send(*owner, ask.lead,
-             FollowQuery{ticket, request.follower, ask.Encode(),
-                         ask.types.AlsoKnownTo([&](Feature feature) {
-                           return core_.Supports(*owner, feature);
-                         })});
+             FollowQuery{ticket, request.follower, ask.Encode()});
 }
 
 absl::StatusOr<NodeId> Follows::PickOwner(const FollowAsk& ask) {
   std::vector<NodeId> owners;
-  absl::Status why = LookAt(ask.lead);
+  const absl::Status why = LookAt(ask.lead);
   if (why.ok()) owners.push_back(core_.identity.self);
   for (const NodeId owner : core_.OtherOwners(ask.lead)) {
-    if (core_.Supports(owner, Feature::kSubscriptions)) {
-      owners.push_back(owner);
-    } else if (core_.IsUp(owner)) {
-      why = absl::UnavailableError(
-          absl::StrCat(core_.placement.NameOf(owner),
-                       " runs an earlier release, which edges cannot follow"));
-    }
+    if (core_.peers.IsLinked(owner)) owners.push_back(owner);
   }
   if (owners.empty()) {
     return absl::UnavailableError(
@@ -118,7 +103,7 @@ absl::StatusOr<NodeId> Follows::PickOwner(const FollowAsk& ask) {
                      " can serve the request: ", why.message()));
   }
   std::ranges::stable_sort(owners, {},
-                           std::bind_front(&ShardCore::DistanceTo, &core_));
+                           std::bind_front(&Peers::DistanceTo, &core_.peers));
   const bool known = ask.journal != 0 && std::find(owners.begin(), owners.end(),
                                                    ask.node) != owners.end();
   return known ? ask.node : owners[ask.attempt % owners.size()];
@@ -133,7 +118,10 @@ void Follows::OnQuery(NodeId from, PartitionId partition,
         FollowQueryAnswer{query.ticket,
                           absl::InvalidArgumentError("malformed request"), ""});
   }
-  ask->types = query.types;
+  if (absl::Status valid = CheckRequest(core_.flags, *ask); !valid.ok()) {
+    return core_.Send(from, partition,
+                      FollowQueryAnswer{query.ticket, std::move(valid), ""});
+  }
   Enqueue({{from, query.follower}, query.ticket, *std::move(ask)});
 }
 
@@ -162,7 +150,6 @@ void Follows::OnPeerDown(NodeId peer, Now now) {
 }
 
 void Follows::Round(Now now) {
-  unfolded_.DropUnused(now.steady);
   for (auto it = passed_.begin(); it != passed_.end();) {
     const auto [sequence, passed] = *it++;
     if (passed.deadline > now.steady) continue;
@@ -211,11 +198,11 @@ uint64_t Follows::JournalName() const {
 
 absl::Status Follows::LookAt(PartitionId id) {
   const Partition& partition = core_.Get(id);
-  absl::Status answers = core_.Readable(id);
+  absl::Status answers = core_.quorum.Readable(id);
   if (!core_.IsOwner(id)) {
     answers = absl::UnavailableError("this node does not own the partition");
   } else if (answers.ok() &&
-             (core_.StandingOf(id) == Standing::kPartial ||
+             (core_.quorum.StandingOf(id) == Standing::kPartial ||
               !partition.repair().exact() || partition.state().unlisted())) {
     answers = absl::UnavailableError(
         "the partition is still catching up on this node");
@@ -292,7 +279,7 @@ size_t Follows::Answer(FollowCall call) {
   for (FollowAnswer::Part& part : answer.parts) {
     if (part.verdict == FollowAnswer::Verdict::kBehind) part.events = {};
     if (part.applied) part.events.UnionWith(*part.applied);
-    // Unfolded for version 1, they would each cost a lookup.
+    // Folded events of the follower's writers would each cost a lookup.
     if (part.events.client_interval_count() > kOpenedRunsMax)
       part.events = core_.Get(part.partition).applied().compact();
     if (core_.Get(part.partition).log().durable().Covers(part.events) ||
@@ -335,14 +322,14 @@ absl::StatusOr<size_t> Follows::Fill(const FollowAsk& ask,
     DOVETAIL_ASSIGN_OR_RETURN(part, Judge(ask, asked));
     if (part.verdict == FollowAnswer::Verdict::kTold) {
       told.insert(id);
-      if (ask.version == FollowVersion::k2 && !partition.folds().empty()) {
+      if (!partition.folds().empty()) {
         DOVETAIL_RETURN_IF_ERROR(TellFolds(ask, asked, partition, part));
       }
       if (!ask.compare) {
         if (!DOVETAIL_MUTANT("follow: a position without the events beside it"))
           part.unseen.UnionWith(asked.unseen);
         DOVETAIL_RETURN_IF_ERROR(page.AddChanges(part));
-      } else if (ask.version == FollowVersion::k1 || !ask.compare->from) {
+      } else if (!ask.compare->from) {
         part.unseen = {};
       }
     }
@@ -353,7 +340,6 @@ absl::StatusOr<size_t> Follows::Fill(const FollowAsk& ask,
   if (ask.compare && !told.empty()) {
     DOVETAIL_RETURN_IF_ERROR(page.AddDifferences(told));
   }
-  answer.version = ask.version;
   answer.node = core_.identity.self;
   answer.journal = JournalName();
   answer.position = core_.journal.position();
@@ -374,14 +360,10 @@ absl::StatusOr<FollowAnswer::Part> Follows::Judge(const FollowAsk& ask,
       return true;
     });
     judged.unseen = judged.events.Minus(FoldsIn(judged.events));
-    if (ask.version == FollowVersion::k1) judged.events = judged.unseen;
     return judged;
   }
   const Partition& partition = core_.Get(id);
-  crdt::EventSet applied = partition.applied().compact();
-  if (ask.version == FollowVersion::k1) {
-    DOVETAIL_ASSIGN_OR_RETURN(applied, unfolded_.Of(partition, core_.steady));
-  }
+  const crdt::EventSet applied = partition.applied().compact();
   crdt::EventSet needed = part.shown.Minus(applied);
   needed.UnionWith(part.required);
   crdt::EventSet lacking =
@@ -389,7 +371,7 @@ absl::StatusOr<FollowAnswer::Part> Follows::Judge(const FollowAsk& ask,
   // A failed lookup must not pass for lost events.
   DOVETAIL_RETURN_IF_ERROR(partition.state().Allows(Use::kHold));
   if (!lacking.empty() && !DOVETAIL_MUTANT("follow: any owner answers")) {
-    judged = Behind(ask, id, std::move(lacking));
+    judged = Behind(id, std::move(lacking));
     // A verdict cannot name nodes, but an error would hold up other partitions.
     if (ask.parts.size() == 1 && !core_.placement.awaited().empty())
       return WaitingForAbsent(core_.placement, id);
@@ -408,16 +390,15 @@ absl::StatusOr<FollowAnswer::Part> Follows::Judge(const FollowAsk& ask,
   return judged;
 }
 
-FollowAnswer::Part Follows::Behind(const FollowAsk& ask, PartitionId id,
-                                   crdt::EventSet lacking) {
+FollowAnswer::Part Follows::Behind(PartitionId id, crdt::EventSet lacking) {
   DOVETAIL_MARK("follow: an owner is behind its follower");
   stuck_.OnBehind(id, lacking);
   for (const NodeId peer : core_.OwnersAndBefore(id)) {
-    if (core_.IsUp(peer)) pull_(peer, id);
+    if (core_.peers.IsUp(peer)) pull_(peer, id);
   }
   FollowAnswer::Part judged{id, FollowAnswer::Verdict::kBehind,
                             std::move(lacking)};
-  if (ask.version == FollowVersion::k2 && HasFolds(judged.events))
+  if (HasFolds(judged.events))
     judged.applied = core_.Get(id).applied().compact();
   if (!core_.placement.moves() && core_.placement.awaited().empty()) {
     const absl::Span<const NodeId> owners = core_.placement.Owners(id);

@@ -27,7 +27,6 @@
 #include "replica/protocol/follow_message.h"
 #include "replica/requests/held_follows.h"
 #include "replica/requests/stuck_follows.h"
-#include "replica/requests/unfolded_events.h"
 #include "replica/shard/shard_core.h"
 #include "replica/shard/shard_part.h"
 
@@ -87,8 +86,7 @@ class Follows final : public ShardPart {
   // With kTold, `unseen` has the events beyond `shown`.
   absl::StatusOr<FollowAnswer::Part> Judge(const FollowAsk& ask,
                                            const FollowAsk::Part& part);
-  FollowAnswer::Part Behind(const FollowAsk& ask, PartitionId id,
-                            crdt::EventSet lacking);
+  FollowAnswer::Part Behind(PartitionId id, crdt::EventSet lacking);
   void ReleaseSynced();
   void Reply(const FollowCall& call, absl::StatusOr<std::string> answer);
   void EndPassed(uint64_t sequence, absl::StatusOr<std::string> answer);
@@ -103,7 +101,6 @@ class Follows final : public ShardPart {
   size_t bytes_ = 0;           // of the calls in these three
   size_t unsynced_bytes_ = 0;  // of answers
   std::map<PartitionId, Seen> seen_;
-  UnfoldedEvents unfolded_;
   StuckFollows stuck_{core_};
   uint64_t woken_until_ = 0;  // a position of the journal
   uint64_t quarters_ = 0;     // of the journal, likewise

@@ -35,22 +35,22 @@ bool StaysHere(const ClientRequest& request) {
 
 std::optional<NodeId> Forwarder::PickOwner(PartitionId partition,
                                            const ClientRequest& request) const {
-  const std::string& here = core_.Region();
+  const std::string& here = core_.peers.Region();
   // Region before speed: a local level means the coordinator's region.
   // Before either, who is not being filled: a mutation sees what is there.
   const bool writes = std::holds_alternative<WriteRequest>(request.body);
   const auto rank = [&](NodeId node) {
     const bool is_far = core_.placement.RegionOf(node) != here;
-    return std::tuple(!core_.IsProbablyWhole(node, partition),
+    return std::tuple(!core_.quorum.IsProbablyWhole(node, partition),
                       is_far && IsLocal(request.options.write),
                       writes ? core_.disk.AdmittedAt(node) : SpaceUse::kNewData,
-                      is_far, core_.peer_times.IsSlow(node),
-                      core_.DistanceTo(node));
+                      is_far, core_.peers.times().IsSlow(node),
+                      core_.peers.DistanceTo(node));
   };
   // Quorums of different regions do not overlap.
   const RequestOptions& options = request.options;
   const bool stays_in_region =
-      core_.IsFenced(options) &&
+      core_.quorum.IsFenced(options) &&
       IsLocal(writes ? options.write : options.read) &&
       core_.placement.CountIn(&here, core_.placement.Owners(partition)) > 0;
   std::optional<NodeId> picked;
@@ -70,7 +70,7 @@ bool Forwarder::RelievesFullDisk(NodeId owner,
   return core_.disk.AdmittedAt(owner) <
              core_.disk.AdmittedAt(core_.identity.self) &&
          (!IsLocal(options.write) ||
-          core_.placement.RegionOf(owner) == core_.Region());
+          core_.placement.RegionOf(owner) == core_.peers.Region());
 }
 
 bool Forwarder::HasSchemas() {
@@ -88,9 +88,9 @@ std::optional<NodeId> Forwarder::OwnerOfSession(PartitionId partition,
                                                 crdt::ActorId session) const {
   const auto rank = [&](NodeId node) {
     return std::tuple(
-        !core_.IsProbablyWhole(node, partition),
+        !core_.quorum.IsProbablyWhole(node, partition),
         IsLocal(options.write) &&
-            core_.placement.RegionOf(node) != core_.Region(),
+            core_.placement.RegionOf(node) != core_.peers.Region(),
         core_.disk.AdmittedAt(node),
         HashBytes(absl::StrCat(crdt::ActorBits(session), " ", Index(node)))
             .low);
@@ -108,7 +108,7 @@ NodeId Forwarder::ChooseCoordinator(const ClientRequest& request,
   const NodeId self = core_.identity.self;
   const bool mine = core_.IsOwner(partition);
   const bool complete =
-      mine && core_.StandingOf(partition) != Standing::kPartial;
+      mine && core_.quorum.StandingOf(partition) != Standing::kPartial;
   const auto* const write = std::get_if<WriteRequest>(&request.body);
   // Two coordinators could each accept another write under one operation ID,
   // and the mixture of both need not fit a schema.
@@ -121,7 +121,7 @@ NodeId Forwarder::ChooseCoordinator(const ClientRequest& request,
     return self;
   }
   const std::optional<NodeId> owner = PickOwner(partition, request);
-  if (!owner || (mine && !core_.IsProbablyWhole(*owner, partition)) ||
+  if (!owner || (mine && !core_.quorum.IsProbablyWhole(*owner, partition)) ||
       (complete && !RelievesFullDisk(*owner, request.options))) {
     return self;
   }
@@ -150,21 +150,6 @@ bool Forwarder::Start(ClientRequest& request, PartitionId partition, Now now) {
     }
   }
   if (owner == core_.identity.self) return false;
-  if (write != nullptr && write->offline &&
-      !core_.Supports(owner, Feature::kUploadOrder)) {
-    const bool is_understood = core_.Supports(owner, Feature::kOfflineWrites);
-    if (write->offline->resent ||
-        (!is_understood && write->offline->IsRequired())) {
-      core_.Reply(request.id,
-                  absl::UnavailableError(absl::StrCat(
-                      core_.placement.NameOf(owner),
-                      " runs an earlier release, which cannot coordinate this "
-                      "edge write; nothing was written")));
-      return true;
-    }
-    write->offline->predecessors.clear();
-    if (!is_understood) write->offline.reset();
-  }
   SendTo(owner, std::move(request), partition, now);
   return true;
 }
@@ -198,14 +183,14 @@ std::optional<NodeId> Forwarder::SenderOf(RequestId id) const {
 absl::Duration Forwarder::ResendAfter(const Job& job) const {
   const RequestOptions& options = job.request.options;
   const absl::Duration to_owner =
-      kForwardAgainAfter + core_.AllowanceFor(job.owner);
+      kForwardAgainAfter + core_.peers.AllowanceFor(job.owner);
   return IsLocal(job.write ? options.write : options.read)
              ? to_owner
-             : to_owner + core_.AllowanceFor(job.partition);
+             : to_owner + core_.peers.AllowanceFor(job.partition);
 }
 
 void Forwarder::SendNew(uint64_t sequence, Job& job, Now now) {
-  job.receiver = core_.peers_up.at(job.owner);
+  job.receiver = core_.peers.linked().at(job.owner);
   job.number = ++numbers_[{job.partition, job.receiver}];
   const auto* const write = std::get_if<WriteRequest>(&job.request.body);
   if (write != nullptr && write->pipeline != 0) {
@@ -230,21 +215,12 @@ void Forwarder::Send(uint64_t sequence, Job& job, Now now) {
                   job.after};
   const absl::Duration left = job.patience.deadline - now.steady;
   const absl::Duration lead =
-      std::min(left / 10, kErrorLead + core_.AllowanceFor(job.owner));
+      std::min(left / 10, kErrorLead + core_.peers.AllowanceFor(job.owner));
   forward.options.timeout = std::max(absl::Milliseconds(1), left - lead);
   if (const auto* write = std::get_if<WriteRequest>(&job.request.body)) {
-    auto& sent = forward.body.emplace<WriteRequest>(*write);
-    // An end user must never count as trusted. Every release that admits them
-    // knows authors.
-    if (!IsUser(sent.author) &&
-        !core_.Supports(job.owner, Feature::kWriteAuthors))
-      sent.author = AuthorId::kTrusted;
-    if (!core_.features.Has(Feature::kSchemas)) sent.subject.clear();
+    forward.body = *write;
   } else {
-    auto& sent = forward.body.emplace<ReadRequest>(
-        std::get<ReadRequest>(job.request.body));
-    if (!core_.Supports(job.owner, Feature::kWideCounters))
-      sent.spec.token_for_expiry = false;
+    forward.body = std::get<ReadRequest>(job.request.body);
   }
   core_.Send(job.owner, job.partition, std::move(forward),
              job.request.options.client);
@@ -295,11 +271,7 @@ void Forwarder::OnReplies(std::vector<ClientReply> replies) {
     Forwarded forwarded;
     forwarded.ticket = origin->second.ticket;
     if (!reply.body.ok()) {
-      absl::Status error = reply.body.status();
-      if (crdt::IsConditionFailed(error) &&
-          !core_.Supports(origin->second.node, Feature::kConditionIndexes))
-        error = crdt::MarkConditionFailed(std::move(error), std::nullopt);
-      forwarded.reply = std::move(error);
+      forwarded.reply = reply.body.status();
     } else if (auto* write = std::get_if<WriteReply>(&*reply.body)) {
       forwarded.reply = std::move(*write);
     } else {

@@ -99,7 +99,7 @@ class Forwarder final : public ShardPart {
   };
 
   bool MayForwardTo(NodeId node, PartitionId partition) const {
-    return core_.IsUp(node) && !IsStopping(node, partition);
+    return core_.peers.IsUp(node) && !IsStopping(node, partition);
   }
   // This node, if the request is to stay here.
   NodeId ChooseCoordinator(const ClientRequest& request, PartitionId partition);

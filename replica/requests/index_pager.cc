@@ -18,22 +18,10 @@ constexpr size_t kListedOverhead = 48;
 
 constexpr size_t kWaitingCursorsMax = 1024;
 
-// An index key ends with the type.
-// Requires: the key is not empty.
-crdt::Type TypeOfIndexKey(absl::string_view key) {
-  return static_cast<crdt::Type>(key.back());
-}
-
-std::string WhyTimedOut(bool has_index, OmittedType omitted) {
+std::string WhyTimedOut(bool has_index) {
   if (has_index) {
     return "the query timed out while skipping the index entries of other "
            "prefixes; use an index per tag, or raise the timeout";
-  }
-  if (omitted) {
-    return absl::StrCat("the listing timed out while skipping ",
-                        crdt::TraitsOf(*omitted).name,
-                        " keys, which this client cannot read; upgrade it, or "
-                        "raise the timeout");
   }
   return "the listing timed out while skipping expired keys that await "
          "removal; raise the timeout or try again later";
@@ -47,12 +35,12 @@ void IndexPager::Read(const ListRequest& request, Deadline deadline,
     return done(absl::InvalidArgumentError(
         "the limit of a listing must be at least 1"));
   }
-  Cursor cursor{ListScan(request), std::nullopt,        request.limit,
-                request.types,     std::move(deadline), std::move(done)};
+  Cursor cursor{ListScan(request), std::nullopt, request.limit,
+                std::move(deadline), std::move(done)};
   if (request.index) cursor.index = request.index->IndexIn(request.bucket).id();
   if (core_.placement.ListsCompleteness()) {
     if (auto complete = core_.unlisted->CompleteIn(core_.placement.ring())) {
-      cursor.page.ring = core_.AnswerStamp();
+      cursor.page.ring = core_.quorum.AnswerStamp();
       cursor.page.complete = *std::move(complete);
     }
   }
@@ -75,18 +63,13 @@ absl::Status IndexPager::Scan(Cursor& cursor) {
   size_t skips = DOVETAIL_BUGGIFY("list: one expired entry a turn")
                      ? 1
                      : core_.options.list_skips_per_turn;
-  const uint64_t now_ms = core_.peer_clocks.Time(core_.time);
+  const uint64_t now_ms = core_.peers.clocks().Time(core_.time);
   const auto skip = [&] {
     page.more = skips-- == 0;
     return !page.more;
   };
   const auto collect = [&](absl::string_view key, absl::string_view value) {
     if (crdt::HasExpired(ExpiresOfIndexValue(value), now_ms)) return skip();
-    if (!cursor.index && !key.empty() &&
-        !cursor.types.Has(TypeOfIndexKey(key))) {
-      page.omitted = TypeOfIndexKey(key);
-      return skip();
-    }
     absl::StatusOr<std::optional<Listed>> object = cursor.scan.Parse(key);
     damage = object.status();
     if (!object.ok()) return false;
@@ -124,8 +107,8 @@ bool IndexPager::Advance(Cursor& cursor) {
   } else if (!cursor.page.more || !cursor.page.objects.empty()) {
     cursor.done(std::move(cursor.page));
   } else if (core_.steady >= cursor.deadline()) {
-    cursor.done(absl::DeadlineExceededError(
-        WhyTimedOut(cursor.index.has_value(), cursor.page.omitted)));
+    cursor.done(
+        absl::DeadlineExceededError(WhyTimedOut(cursor.index.has_value())));
   } else {
     return false;
   }

@@ -30,7 +30,6 @@ class IndexPager {
     // As in ListAnswer.
     RingStamp ring = {};
     std::vector<PartitionId> complete = {};
-    OmittedType omitted = {};
     // Below 100, the secondary index is incomplete here and the page is empty.
     uint32_t built_percent = IndexBoard::kBuilt;
   };
@@ -51,7 +50,6 @@ class IndexPager {
     ListScan scan;
     std::optional<IndexId> index;
     size_t limit = 0;
-    KnownTypes types;
     Deadline deadline;
     Done done;
     Page page = {};

@@ -163,7 +163,7 @@ absl::Status ListCoordinator::AskMore(uint64_t sequence, Job& job,
   const size_t given = nodes.size();
   const Cover cover =
       job.quorum.Grow(WithCover(job, std::move(nodes)), [&](NodeId node) {
-        return core_.IsUp(node) && !job.pages.WasAsked(node);
+        return core_.peers.IsUp(node) && !job.pages.WasAsked(node);
       });
   for (size_t i = given; i < cover.nodes.size(); ++i) {
     Ask(sequence, job, cover.nodes[i]);
@@ -182,10 +182,9 @@ void ListCoordinator::Ask(uint64_t sequence, Job& job, NodeId node) {
 }
 
 void ListCoordinator::Send(uint64_t sequence, const Job& job, NodeId node) {
-  ListQuery query{{core_.identity.actor, sequence}, job.request, job.digest};
-  query.request.types = job.request.types.AlsoKnownTo(
-      [&](Feature feature) { return core_.Supports(node, feature); });
-  core_.Send(node, PartitionId{0}, std::move(query));
+  core_.Send(
+      node, PartitionId{0},
+      ListQuery{{core_.identity.actor, sequence}, job.request, job.digest});
 }
 
 void ListCoordinator::OnQuery(NodeId from, PartitionId partition,
@@ -223,12 +222,9 @@ void ListCoordinator::Answer(NodeId from, PartitionId partition,
     answer.same = DigestOfPage(page->objects, page->more) == query.digest &&
                   !DOVETAIL_BUGGIFY("list: the same, in full");
     answer.unlisted = std::move(page->unlisted);
-    answer.omitted = page->omitted;
     if (query.request.index) answer.built_percent = page->built_percent;
-    if (core_.placement.voted() || core_.Supports(from, Feature::kQueries)) {
-      answer.ring = page->ring;
-      answer.complete = std::move(page->complete);
-    }
+    answer.ring = page->ring;
+    answer.complete = std::move(page->complete);
     if (!answer.same) {
       answer.objects = std::move(page->objects);
       answer.more = page->more;
@@ -260,7 +256,6 @@ void ListCoordinator::OnAnswer(NodeId from, ListAnswer answer, Now now) {
   if (!answer.status.ok())
     return OnNoPage(it, from, std::move(answer.status), now);
   job.pages.AddSuccess(from);
-  if (answer.omitted) job.page.omitted = answer.omitted;
   job.page.built_percent =
       std::min(job.page.built_percent, answer.built_percent);
   job.quorum.NotePage(from, answer.ring, answer.unlisted,
@@ -397,8 +392,9 @@ void ListCoordinator::AskPresence(uint64_t sequence, const Job& job,
   NodeId owner = core_.identity.self;
   if (!core_.placement.Owns(owner, partition) && !query.local) {
     const absl::Span<const NodeId> owners = core_.placement.Owners(partition);
-    const auto up = std::find_if(owners.begin(), owners.end(),
-                                 [&](NodeId node) { return core_.IsUp(node); });
+    const auto up =
+        std::find_if(owners.begin(), owners.end(),
+                     [&](NodeId node) { return core_.peers.IsUp(node); });
     owner = up != owners.end() ? *up : owners.front();
   }
   core_.Send(owner, partition, std::move(query));
@@ -424,7 +420,7 @@ void ListCoordinator::OnPresence(const PresenceAnswer& answer) {
 
 void ListCoordinator::Reply(const Job& job, std::vector<Listed> objects,
                             bool more) {
-  ListReply reply{{}, more, job.page.omitted};
+  ListReply reply{{}, more};
   reply.objects.reserve(objects.size());
   for (Listed& object : objects)
     AppendToReply(job.request, std::move(object), reply);
@@ -524,7 +520,8 @@ void ListCoordinator::Hedge(uint64_t sequence, Job& job, Now now) {
     AskMore(sequence, job, job.pages.succeeded()).IgnoreError();
     const bool others = job.pages.asked() > asked;
     for (NodeId node : job.pages.Hoped()) {
-      if (others || job.pages.Answered(node) || !core_.IsUp(node)) continue;
+      if (others || job.pages.Answered(node) || !core_.peers.IsUp(node))
+        continue;
       DOVETAIL_MARK("list: who is silent is asked again");
       Send(sequence, job, node);
     }

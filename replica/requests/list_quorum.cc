@@ -25,17 +25,17 @@ absl::StatusOr<ListQuorum> ListQuorum::Resolve(const ShardCore& core,
 absl::Status ListQuorum::ResolveLevel() {
   const Level::Kind level = options_.read.kind;
   for (const RegionalGap& gap : core_->placement.gaps()) {
-    if (fenced() &&
-        (level == Level::Kind::kEachQuorum ||
-         (level == Level::Kind::kLocalQuorum && gap.region == core_->Region())))
+    if (fenced() && (level == Level::Kind::kEachQuorum ||
+                     (level == Level::Kind::kLocalQuorum &&
+                      gap.region == core_->peers.Region())))
       return GapError(gap);
   }
   const uint32_t fallback = core_->options.read_default;
   DOVETAIL_ASSIGN_OR_RETURN(
       required_, RequiredOwners(core_->placement, options_.read, fallback,
-                                core_->Region()));
+                                core_->peers.Region()));
   before_ = RequiredBefore(core_->placement, options_.read, fallback,
-                           core_->Region());
+                           core_->peers.Region());
   for (std::vector<uint32_t>* const counts : {&required_, &before_}) {
     for (uint32_t p = 0; only_ && p < counts->size(); ++p) {
       if (p != Index(*only_)) (*counts)[p] = 0;
@@ -48,7 +48,7 @@ std::vector<NodeId> ListQuorum::MembersMissingFrom(
     const std::vector<NodeId>& nodes) const {
   std::vector<NodeId> missing;
   for (const auto& [node, member] : core_->placement.members()) {
-    if (core_->IsUp(node) && !Has(nodes, node)) missing.push_back(node);
+    if (core_->peers.IsUp(node) && !Has(nodes, node)) missing.push_back(node);
   }
   return missing;
 }
@@ -74,7 +74,7 @@ bool ListQuorum::Counts(CoverOf whose, NodeId node,
     if (node == core_->identity.self &&
         pages_.at(node).ring != placement.ring())
       return false;
-    const std::string& here = core_->Region();
+    const std::string& here = core_->peers.Region();
     if (IsLocal(options_.read) && placement.RegionOf(node) != here &&
         (whose == CoverOf::kOwners ||
          placement.CountIn(&here, placement.Before(partition)) > 0))
@@ -141,7 +141,7 @@ Cover ListQuorum::Grow(std::vector<NodeId> nodes,
   };
   const auto usable = [&](NodeId node) {
     return may_ask(node) && (!IsLocal(options_.read) ||
-                             placement.RegionOf(node) == core_->Region());
+                             placement.RegionOf(node) == core_->peers.Region());
   };
   // Local levels too may need to know what there was elsewhere.
   absl::Status before;
@@ -155,9 +155,9 @@ Cover ListQuorum::Grow(std::vector<NodeId> nodes,
     before = grow(StillRequiredBefore(nodes, /*silent_are_complete=*/true),
                   CoverOf::kBefore, may_ask);
   }
-  if (core_->peer_times.any_slow()) {  // slow nodes only as far as needed
+  if (core_->peers.times().any_slow()) {  // slow nodes only as far as needed
     grow(required_, CoverOf::kOwners, [&](NodeId node) {
-      return usable(node) && !core_->peer_times.IsSlow(node);
+      return usable(node) && !core_->peers.times().IsSlow(node);
     }).IgnoreError();
   }
   absl::Status lacking = grow(required_, CoverOf::kOwners, usable);
@@ -168,8 +168,9 @@ Cover ListQuorum::Grow(std::vector<NodeId> nodes,
 absl::Duration ListQuorum::Allowance() const {
   absl::Duration longest;
   for (const auto& [node, member] : core_->placement.members()) {
-    if (core_->IsUp(node) && !(IsLocal(options_.read) && core_->IsRemote(node)))
-      longest = std::max(longest, core_->AllowanceFor(node));
+    if (core_->peers.IsUp(node) &&
+        !(IsLocal(options_.read) && core_->peers.IsRemote(node)))
+      longest = std::max(longest, core_->peers.AllowanceFor(node));
   }
   return longest;
 }

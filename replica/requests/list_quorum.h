@@ -51,8 +51,8 @@ class ListQuorum {
     return unlisted_.contains({node, partition});
   }
   bool asks_all() const { return asks_all_; }
-  bool fenced() const { return core_->IsFenced(options_); }
-  // ShardCore::AllowanceFor the farthest node that it may ask.
+  bool fenced() const { return core_->quorum.IsFenced(options_); }
+  // Peers::AllowanceFor the farthest node that it may ask.
   absl::Duration Allowance() const;
 
  private:

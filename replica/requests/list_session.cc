@@ -35,7 +35,7 @@ std::vector<NodeId> ListCoordinator::MayCover(const Job& job,
   const NodeId self = core_.identity.self;
   std::vector<NodeId> nodes;
   const auto add = [&](NodeId node) {
-    if (Counts(job, node, partition) && core_.IsUp(node) &&
+    if (Counts(job, node, partition) && core_.peers.IsUp(node) &&
         !Has(job.pageless, node) && !Has(nodes, node)) {
       nodes.push_back(node);
     }
@@ -184,14 +184,14 @@ bool ListCoordinator::ShowsSeen(const Job& job,
 
 bool ListCoordinator::MayShowSeen(const Job& job) const {
   if (job.deciding) {
-    return std::all_of(job.seen.begin(), job.seen.end(),
-                       [&](const auto& entry) {
-                         const Seen& seen = entry.second;
-                         return seen.confirmed || core_.IsUp(seen.vouch.node);
-                       });
+    return std::all_of(
+        job.seen.begin(), job.seen.end(), [&](const auto& entry) {
+          const Seen& seen = entry.second;
+          return seen.confirmed || core_.peers.IsUp(seen.vouch.node);
+        });
   }
   std::vector<NodeId> hoped = job.pages.Hoped();
-  std::erase_if(hoped, [&](NodeId node) { return !core_.IsUp(node); });
+  std::erase_if(hoped, [&](NodeId node) { return !core_.peers.IsUp(node); });
   return ShowsSeen(job, hoped);
 }
 
@@ -200,7 +200,7 @@ std::vector<NodeId> ListCoordinator::WithCover(
   for (const auto& [partition, seen] : job.seen) {
     if (VouchAmong(job, partition, seen, nodes) != nullptr) continue;
     for (const Vouch& vouch : seen.covered_by) {
-      if (!core_.IsUp(vouch.node) || job.pages.WasAsked(vouch.node) ||
+      if (!core_.peers.IsUp(vouch.node) || job.pages.WasAsked(vouch.node) ||
           !Counts(job, vouch.node, partition)) {
         continue;
       }

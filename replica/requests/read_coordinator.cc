@@ -3,8 +3,10 @@
 #include <algorithm>
 #include <optional>
 #include <utility>
+#include <variant>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "crdt/hooks.h"
 #include "replica/requests/digest_read.h"
 #include "replica/retry_after.h"
@@ -31,6 +33,26 @@ bool IsDear(const LeafPage& page) {
     if (dots > kDotsMax || bytes > kBytesMax) return true;
   }
   return DOVETAIL_BUGGIFY("read: a small page is taken for a large one");
+}
+
+// The reaper removes expiry times without any client waiting for it. Until a
+// majority knows that, such a time can still override a write's shorter TTL,
+// and the write cannot supersede what its coordinator no longer has.
+bool HasTimeRemovedHere(Partition& partition, const crdt::ObjectId& object,
+                        const crdt::LeafPage& theirs) {
+  const crdt::Path path = crdt::Path::OfExpiry();
+  const crdt::Leaf* const times = theirs.leaves.Find(path);
+  if (times == nullptr ||
+      DOVETAIL_MUTANT("overwrite: a replica with a reaped time counts"))
+    return false;
+  const absl::StatusOr<crdt::Leaf> mine =
+      partition.rows().objects().Get(object, path);
+  partition.Note(mine.status());
+  return mine.ok() &&
+         std::ranges::any_of(times->entries(), [&](const auto& time) {
+           return !mine->Contains(time.first) &&
+                  partition.applied().Covers(time.first);
+         });
 }
 
 }  // namespace
@@ -70,7 +92,7 @@ std::optional<absl::StatusOr<ReadReply>> ReadCoordinator::AnswerHere(
     const ReadRequest& request) {
   const crdt::ReadSpec& spec = request.spec;
   Partition& mine = core_.Get(partition);
-  absl::Status available = core_.Readable(partition);
+  absl::Status available = core_.quorum.Readable(partition);
   if (!available.ok()) return available;
   absl::StatusOr<crdt::ReadResult> result =
       crdt::QueryBounded(mine.rows().objects(), spec, ShownAt(asker));
@@ -123,7 +145,7 @@ bool ReadCoordinator::AwaitOwner(Jobs::iterator it) {
     }
   }
   for (NodeId node : job.not_asked) {
-    if (!owns(node) || !core_.IsUp(node)) continue;
+    if (!owns(node) || !core_.peers.IsUp(node)) continue;
     Ask(it->first, job, node);
     return true;
   }
@@ -143,7 +165,7 @@ void ReadCoordinator::Start(Asker asker, const RequestOptions& options,
       options.here ||
       (core_.IsOwner(partition) &&
        (!core_.placement.moves() ||
-        core_.StandingOf(partition) == Standing::kComplete ||
+        core_.quorum.StandingOf(partition) == Standing::kComplete ||
         DOVETAIL_MUTANT("moves: who is filled is read as if it had all")));
   const Partition& mine = core_.Get(partition);
   const bool covered = !request.session ||
@@ -165,7 +187,7 @@ void ReadCoordinator::Start(Asker asker, const RequestOptions& options,
   absl::Status possible;
   if (!job.only) {
     possible = job.set.CheckReachable("");
-  } else if (!job.others.empty() && !core_.IsUp(job.others.back())) {
+  } else if (!job.others.empty() && !core_.peers.IsUp(job.others.back())) {
     possible = absl::UnavailableError(absl::StrCat(
         "requested node ", core_.placement.NameOf(job.others.back()),
         " cannot be reached"));
@@ -201,8 +223,9 @@ void ReadCoordinator::Launch(Job&& job) {
   job.tally.Ask(self, DemandOf(job, self));
   job.complete.Ask(self, DemandOf(job, self));
   Count(job, self,
-        job.set.Ignores(core_.AnswerStamp()) ? Standing::kPartial
-                                             : core_.StandingOf(job.partition));
+        job.set.Ignores(core_.quorum.AnswerStamp())
+            ? Standing::kPartial
+            : core_.quorum.StandingOf(job.partition));
   // This node's own page is there even where it does not count.
   const bool counts = DemandOf(job, self) != Tally::kNoDemand;
   // Who owns nothing of it may have to wait for an owner after R answers.
@@ -255,7 +278,7 @@ bool ReadCoordinator::NeedsRows(const Job& job) const {
 }
 
 void ReadCoordinator::AskFirst(uint64_t sequence, Job& job) {
-  PeerTimes& times = core_.peer_times;
+  PeerTimes& times = core_.peers.times();
   absl::Duration wait;
   job.patience.pause = core_.options.read_hedge_min;
   for (NodeId peer : job.others) {
@@ -274,7 +297,8 @@ void ReadCoordinator::AskFirst(uint64_t sequence, Job& job) {
     job.hedge_at = job.patience.deadline;
   if (!times.any_slow()) return;
   for (NodeId peer : std::vector<NodeId>(job.not_asked)) {
-    if (!core_.IsUp(peer) || !times.TakeProbe(peer, core_.steady)) continue;
+    if (!core_.peers.IsUp(peer) || !times.TakeProbe(peer, core_.steady))
+      continue;
     DOVETAIL_MARK("read: asks who is slow, to see whether it still is");
     Ask(sequence, job, peer);
   }
@@ -285,18 +309,16 @@ void ReadCoordinator::Ask(uint64_t sequence, Job& job, NodeId peer) {
   job.tally.Ask(peer, DemandOf(job, peer));
   if (job.before) {
     job.complete.Ask(peer, DemandOf(job, peer));
-    if (core_.IsProbablyWhole(peer, job.partition)) {
+    if (core_.quorum.IsProbablyWhole(peer, job.partition)) {
       job.before->Ask(peer, job.set.DemandOfBefore(peer));
     }
   }
-  core_.peer_times.Asked(peer, sequence, core_.steady);
+  core_.peers.times().Asked(peer, sequence, core_.steady);
   Send(sequence, job, peer);
 }
 
 void ReadCoordinator::Send(uint64_t sequence, const Job& job, NodeId peer) {
-  std::optional<Hash128> rows_digest;
-  if (core_.Supports(peer, Feature::kDigestReads))
-    rows_digest = job.rows_digest;
+  std::optional<Hash128> rows_digest = job.rows_digest;
   if (rows_digest && DOVETAIL_MUTANT("digest reads: taken when hedging"))
     rows_digest =
         DigestToOffer(core_, job.partition, job.spec.object, job.page);
@@ -343,8 +365,8 @@ void ReadCoordinator::OnQuery(NodeId from, PartitionId partition,
                               const ReadQuery& query) {
   ReadAnswer answer;
   answer.ticket = query.ticket;
-  answer.ring = core_.AnswerStamp();
-  answer.standing = core_.StandingOf(partition);
+  answer.ring = core_.quorum.AnswerStamp();
+  answer.standing = core_.quorum.StandingOf(partition);
   const absl::Status valid = crdt::Validate(query.spec);
   if (!valid.ok()) {
     answer.status = valid;
@@ -367,12 +389,10 @@ void ReadCoordinator::OnQuery(NodeId from, PartitionId partition,
                    DOVETAIL_MUTANT("read: an owner always agrees")) &&
                   !DOVETAIL_BUGGIFY("read: the same, in full");
     if (!answer.same) answer.page = *std::move(page);
-    if (!core_.Supports(from, Feature::kWriteTimes)) answer.page.written = {};
   }
   if (answer.status.ok() && (!answer.same || query.want_context)) {
     answer.context = ContextOf(partition, query.spec.object);
-    if (core_.Supports(from, Feature::kTokenCheckpoints))
-      answer.seals = core_.Get(partition).seals();
+    answer.seals = core_.Get(partition).seals();
   }
   core_.Send(from, partition, std::move(answer));
 }
@@ -382,7 +402,7 @@ void ReadCoordinator::OnAnswer(NodeId from, PartitionId partition,
   DOVETAIL_MARK_IF("read: an answer from before the restart",
                    answer.ticket.incarnation != core_.identity.actor);
   if (answer.ticket.incarnation != core_.identity.actor) return;
-  core_.peer_times.Answered(from, answer.ticket.sequence, core_.steady);
+  core_.peers.times().Answered(from, answer.ticket.sequence, core_.steady);
   auto it = jobs_.find(answer.ticket.sequence);
   DOVETAIL_MARK_IF("read: nobody waits for this answer", it == jobs_.end());
   if (it == jobs_.end() || it->second.partition != partition) return;
@@ -563,6 +583,178 @@ void ReadCoordinator::OnTurnFailed(const FailedTurn& why) {
   while (!jobs_.empty()) Fail(jobs_.begin(), why.of_reads);
   for (const Job& job : std::exchange(between_pages_, {})) {
     Tell(job.asker, why.of_reads);
+  }
+}
+
+// --- Reads on behalf of a write ---
+// They return no value, but say which events the coordinator lacks.
+
+bool ReadCoordinator::IsInconclusive(const Job& job) {
+  const auto* const removal = std::get_if<ForRemoval>(&job.asker);
+  return removal != nullptr && (!removal->covered || job.page.truncated);
+}
+
+bool ReadCoordinator::FallBackToEvents(Job& job, const absl::Status& why) {
+  // Any object of the partition will do, and a flag is never large.
+  constexpr crdt::Type kSmall = crdt::Type::kEnableFlag;
+  auto* const removal = std::get_if<ForRemoval>(&job.asker);
+  if (removal == nullptr || !absl::IsResourceExhausted(why) ||
+      job.spec.object.type == kSmall)
+    return false;
+  removal->covered = false;
+  crdt::ReadSpec spec;
+  spec.object = {job.spec.object.bucket, job.spec.object.key, kSmall};
+  job.spec = std::move(spec);
+  return true;
+}
+
+bool ReadCoordinator::SkipIfLagging(Jobs::iterator it, NodeId from,
+                                    const ReadAnswer& answer) {
+  Job& job = it->second;
+  const auto* const removal = std::get_if<ForRemoval>(&job.asker);
+  if (removal == nullptr) return false;
+  Partition& partition = core_.Get(job.partition);
+  const bool lacks_required =
+      removal->required != nullptr && (!answer.same || IsInconclusive(job)) &&
+      !Coverage(answer.context.applied, partition.folds())
+           .Covers(*removal->required) &&
+      !DOVETAIL_MUTANT("removal: a retry vouches for what only it has removed");
+  // A fallback node would not catch up.
+  if (!lacks_required &&
+      !(core_.placement.Owns(from, job.partition) &&
+        HasTimeRemovedHere(partition, job.spec.object, answer.page)))
+    return false;
+  DOVETAIL_MARK("removal: a replica still has what was removed here");
+  nudge_(from, job.partition);
+  const auto next = std::ranges::find_if(
+      job.not_asked, [this](NodeId node) { return core_.peers.IsUp(node); });
+  if (next != job.not_asked.end()) Ask(it->first, job, *next);
+  return true;
+}
+
+void ReadCoordinator::FinishForRemoval(Jobs::iterator it) {
+  const Job& job = it->second;
+  crdt::EventSet theirs;
+  if (job.same && IsInconclusive(job)) theirs = job.same->compact().applied;
+  for (const auto& [peer, answer] : job.different) {
+    theirs.UnionWith(answer.context.compact().applied);
+  }
+  removal_results_.emplace(
+      std::get<ForRemoval>(job.asker).sequence,
+      RemovalRead{core_.Get(job.partition).applied().Missing(theirs),
+                  core_.ReceiptOf(job.partition, job.tally.succeeded(),
+                                  job.tally.required(), Durability::kWal)});
+  EraseJob(it, job.patience);
+}
+
+// --- Reads with a session ---
+// An answer must show all that its client has seen.
+
+bool ReadCoordinator::Covered(const Job& job) const {
+  return !job.session ||
+         job.session->answered.In(core_.Get(job.partition).folds())
+             .Covers(job.session->seen.events) ||
+         DOVETAIL_MUTANT("session: a read answers what it has");
+}
+
+void ReadCoordinator::AskMore(Jobs::iterator it) {
+  Job& job = it->second;
+  Session& session = *job.session;
+  const crdt::EventSet missing =
+      session.answered.In(core_.Get(job.partition).folds())
+          .Missing(session.seen.events);
+  session.missing = missing.dot_count();
+  if (!core_.IsOwner(job.partition) && missing.client_interval_count() > 0 &&
+      HasFolds(session.answered.compact()) && LeaveToOwner(it))
+    return;
+  const auto ask = [&](absl::Span<const NodeId> nodes) {
+    for (NodeId node : nodes) {
+      if (job.tally.WasAsked(node) || !core_.peers.IsUp(node)) continue;
+      DOVETAIL_MARK("session: a read asks more replicas");
+      if (core_.IsOwner(job.partition)) pull_(node, job.partition);
+      Ask(it->first, job, node);
+    }
+  };
+  if (!job.only) {
+    ask(core_.placement.Owners(job.partition));
+    if (!job.set.strict()) ask(core_.placement.StandIns(job.partition));
+  }
+  if (AnySilent(job) && session.again_at < absl::InfiniteDuration()) return;
+  to_ask_again_.push_back(it->first);
+}
+
+bool ReadCoordinator::AnySilent(const Job& job) const {
+  return job.tally.AnySilent(
+      [&](NodeId node) { return core_.peers.IsUp(node); });
+}
+
+void ReadCoordinator::AskAgain(Jobs::iterator it) {
+  DOVETAIL_MARK("session: a read asks again");
+  Job again = std::move(it->second);
+  EraseJob(it, again.patience);
+  Launch(std::move(again));
+}
+
+crdt::EventSet ReadCoordinator::BasisOf(const Job& job) const {
+  const crdt::EventSet& here = core_.Get(job.partition).applied().compact();
+  crdt::EventSet events = job.session->answered.compact();
+  if (DOVETAIL_MUTANT("session: a read's token is what is here")) events = here;
+  // The joined page has the local one of now.
+  if (!job.different.empty()) events.UnionWith(here);
+  events.UnionWith(job.session->passed_over);
+  return events;
+}
+
+std::optional<SessionToken> ReadCoordinator::TokenOf(
+    const Job& job, const crdt::LeafPage& page) const {
+  if (!job.session) return std::nullopt;
+  SessionToken token{core_.placement.partitions(), job.partition,
+                     sealer_.Shorten(job.partition, BasisOf(job)),
+                     core_.clock.last()};
+  for (const auto& [path, leaf] : page.leaves.children()) {
+    for (const crdt::Leaf::Entry& entry : leaf.entries()) {
+      if (const crdt::Stamped* stamped = crdt::StampedIn(entry.second)) {
+        token.stamp = std::max(token.stamp, stamped->stamp);
+      }
+    }
+  }
+  return token;
+}
+
+absl::Status ReadCoordinator::DeadlineOf(const Job& job) const {
+  if (!job.session || job.session->missing == 0) {
+    return absl::DeadlineExceededError(absl::StrCat(
+        "R=", job.tally.required(),
+        " not met in time: ", job.tally.succeeded().size(), " answered",
+        job.last_error.ok() ? "" : "; ", job.last_error.message()));
+  }
+  DOVETAIL_MARK("session: a read waits in vain");
+  return absl::DeadlineExceededError(absl::StrCat(
+      "the session has seen ", job.session->missing, " events of partition ",
+      Index(job.partition),
+      " that are missing on all nodes that answered in time: ",
+      absl::StrJoin(job.tally.succeeded(), " ",
+                    [&](std::string* out, NodeId node) {
+                      absl::StrAppend(out, core_.placement.NameOf(node));
+                    })));
+}
+
+void ReadCoordinator::ScheduleAskingAgain(Now now) {
+  for (uint64_t sequence : std::exchange(to_ask_again_, {})) {
+    auto it = jobs_.find(sequence);
+    if (it == jobs_.end()) continue;
+    Session& session = *it->second.session;
+    if (AnySilent(it->second)) {  // they may be far away: longer every time
+      session.again_at = now.steady + session.patience +
+                         core_.peers.AllowanceFor(it->second.partition);
+      session.patience *= 2;
+    } else {
+      DOVETAIL_MARK("session: nobody who was asked covers it");
+      session.again_at = now.steady + session.pause;
+      session.pause =
+          std::min(2 * session.pause, core_.options.session_ask_again_max);
+    }
+    SetAlarm(sequence, it->second);
   }
 }
 

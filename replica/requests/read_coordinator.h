@@ -206,7 +206,7 @@ class ReadCoordinator final : public ShardPart {
   uint64_t ShownAt(const Asker& asker) const {
     return std::holds_alternative<ForReaper>(asker)
                ? 0
-               : core_.peer_clocks.Time(core_.time);
+               : core_.peers.clocks().Time(core_.time);
   }
   // Reads the page that job.spec names; again for the next one.
   void Launch(Job&& job);

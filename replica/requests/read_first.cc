@@ -60,9 +60,9 @@ bool IsOne(const Level& level, uint32_t node_default) {
 // Whether the acknowledgements of the owners can name all that it has missed.
 bool OwnersCanReport(const ShardCore& core, PartitionId partition) {
   const auto is_whole = [&](NodeId owner) {
-    return core.IsProbablyWhole(owner, partition);
+    return core.quorum.IsProbablyWhole(owner, partition);
   };
-  return core.features.Has(Feature::kProtocol5) &&
+  return core.flags.features.Has(Feature::kProtocol5) &&
          (!core.placement.moves() ||
           std::ranges::all_of(core.placement.Owners(partition), is_whole));
 }
@@ -227,15 +227,16 @@ uint32_t ReplicasRead(const ShardCore& core, PartitionId partition,
 
 bool IsIncompleteOwner(const ShardCore& core, PartitionId partition) {
   return core.IsOwner(partition) &&
-         !core.IsProbablyWhole(core.identity.self, partition) &&
+         !core.quorum.IsProbablyWhole(core.identity.self, partition) &&
          !DOVETAIL_MUTANT("patch: an incomplete copy will do");
 }
 
 bool IsCutOffFromCompleteCopies(const ShardCore& core, PartitionId partition) {
-  return core.AnotherIsWhole(partition) &&
+  return core.quorum.AnotherIsWhole(partition) &&
          std::ranges::none_of(
              core.OwnersAndBefore(partition), [&](NodeId node) {
-               return core.IsUp(node) && core.IsProbablyWhole(node, partition);
+               return core.peers.IsUp(node) &&
+                      core.quorum.IsProbablyWhole(node, partition);
              });
 }
 
@@ -256,7 +257,7 @@ absl::Status QualifyPatchError(ShardCore& core, PartitionId partition,
                                absl::Status error) {
   if (!absl::IsFailedPrecondition(error) ||
       std::ranges::none_of(operations, IsResolvedByCoordinator) ||
-      (core.IsOwner(partition) && core.Readable(partition).ok()))
+      (core.IsOwner(partition) && core.quorum.Readable(partition).ok()))
     return error;
   return NoCompleteCopy(core, partition);
 }

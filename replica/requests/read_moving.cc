@@ -20,8 +20,8 @@ void PreferLastAddressee(const ShardCore& core, PartitionId partition,
   const auto found = std::ranges::find(others, last);
   if (found == others.end() || found == others.begin()) return;
   const Placement& placement = core.placement;
-  if (placement.Owns(last, partition) && core.IsUp(last) &&
-      !core.peer_times.IsSlow(last) &&
+  if (placement.Owns(last, partition) && core.peers.IsUp(last) &&
+      !core.peers.times().IsSlow(last) &&
       (placement.one_region() ||
        placement.RegionOf(last) == placement.RegionOf(others.front()))) {
     DOVETAIL_MARK("read: asks whom its turn writes to anyway");
@@ -35,9 +35,9 @@ void ReadCoordinator::ListOthers(Job& job, std::vector<NodeId> named) {
   job.others = job.only ? std::move(named) : job.set.other_owners();
   std::erase(job.others, core_.identity.self);
   // Reachable ones first, else in order of preference.
-  const auto unreachable =
-      std::stable_partition(job.others.begin(), job.others.end(),
-                            [&](NodeId node) { return core_.IsUp(node); });
+  const auto unreachable = std::stable_partition(
+      job.others.begin(), job.others.end(),
+      [&](NodeId node) { return core_.peers.IsUp(node); });
   if (job.only) return;
   const std::vector<NodeId>& extra = job.set.stand_ins();
   const size_t wanted =
@@ -62,8 +62,8 @@ void ReadCoordinator::ListOthers(Job& job, std::vector<NodeId> named) {
   std::stable_sort(
       job.others.begin(), job.others.end(), [&](NodeId a, NodeId b) {
         const auto rank = [&](NodeId node) {
-          return std::pair(!core_.IsUp(node),
-                           !core_.IsProbablyWhole(node, job.partition));
+          return std::pair(!core_.peers.IsUp(node),
+                           !core_.quorum.IsProbablyWhole(node, job.partition));
         };
         return rank(a) < rank(b);
       });
@@ -79,7 +79,7 @@ size_t ReadCoordinator::DemandOf(const Job& job, NodeId node) const {
 bool ReadCoordinator::Wants(const Job& job, NodeId node) const {
   if (job.tally.Wants(DemandOf(job, node))) return true;
   return job.before && job.before->Wants(job.set.DemandOfBefore(node)) &&
-         core_.IsProbablyWhole(node, job.partition);
+         core_.quorum.IsProbablyWhole(node, job.partition);
 }
 
 void ReadCoordinator::Count(Job& job, NodeId node, Standing standing) {
@@ -188,7 +188,7 @@ void ReadCoordinator::Hedge(uint64_t sequence, Job& job, Now now) {
     }
     again.insert(again.end(), job.refused.begin(), job.refused.end());
     for (NodeId node : again) {
-      if (!core_.IsUp(node)) continue;
+      if (!core_.peers.IsUp(node)) continue;
       DOVETAIL_MARK("read: who has not answered is asked again");
       Send(sequence, job, node);
     }

@@ -135,7 +135,7 @@ absl::StatusOr<LeafPage> ReadCoordinator::LocalPage(
     PartitionId partition, const crdt::ReadSpec& spec,
     std::optional<crdt::Dot> entries_from) {
   Partition& mine = core_.Get(partition);
-  DOVETAIL_RETURN_IF_ERROR(core_.MayAnswer(partition));
+  DOVETAIL_RETURN_IF_ERROR(core_.quorum.MayAnswer(partition));
   absl::StatusOr<LeafPage> page =
       crdt::CollectPage(mine.rows().objects(), spec);
   if (page.ok() && entries_from) {
@@ -154,7 +154,7 @@ std::optional<SmallRow> ReadCoordinator::RowOfWholePage(
     PartitionId partition, const crdt::ReadSpec& spec) {
   const crdt::Type type = spec.object.type;
   if (crdt::HasElements(type) || crdt::HasFields(type) ||
-      !core_.MayAnswer(partition).ok() ||
+      !core_.quorum.MayAnswer(partition).ok() ||
       DOVETAIL_BUGGIFY("read: a small row by the long way")) {
     return std::nullopt;
   }
@@ -258,7 +258,7 @@ std::optional<LeafPage> ReadCoordinator::ResolveDifferent(Jobs::iterator it) {
   if (!job.postponed_at) ++core_.stats.read_mismatches;
   absl::StatusOr<std::optional<LeafPage>> joined = JoinAnswers(job);
   const bool lacks_folds = absl::IsUnavailable(joined.status()) &&
-                           core_.MayAnswer(job.partition).ok();
+                           core_.quorum.MayAnswer(job.partition).ok();
   if (!joined.ok() && !lacks_folds) {
     Fail(it, joined.status());
     return std::nullopt;

@@ -11,14 +11,15 @@ Relays::Relays(const ShardCore& core, PartitionId partition,
                absl::FunctionRef<bool(NodeId)> may_wait) {
   const Placement& placement = core.placement;
   for (const NodeId target : owners) {
-    if (!core.IsRemote(target) || !core.Supports(target, Feature::kWideArea) ||
+    if (!core.peers.IsRemote(target) || !core.peers.IsLinked(target) ||
         !may_wait(target))
       continue;
     const auto* const relay = std::ranges::find_if(owners, [&](NodeId node) {
       return placement.RegionOf(node) == placement.RegionOf(target) &&
-             core.Supports(node, Feature::kWideArea) &&
+             core.peers.IsLinked(node) &&
              core.disk.AdmittedAt(node) == SpaceUse::kNewData &&
-             (!placement.moves() || core.IsProbablyWhole(node, partition));
+             (!placement.moves() ||
+              core.quorum.IsProbablyWhole(node, partition));
     });
     if (relay != owners.end() && *relay != target)
       routes_.push_back({*relay, target});
@@ -47,7 +48,7 @@ std::vector<NodeId> Relays::Bypass(NodeId relay) {
 void RelayDelta(ShardCore& core, NodeId from, PartitionId partition,
                 const Replicate& replicate) {
   for (const NodeId target : replicate.relay_to) {
-    if (!core.Supports(target, Feature::kWideArea) ||
+    if (!core.peers.IsLinked(target) ||
         DOVETAIL_BUGGIFY("relay: a target is left out"))
       continue;
     DOVETAIL_MARK("relay: a delta is passed on");

@@ -173,7 +173,7 @@ absl::Status RemovalWait::Prepare(Held& held) const {
   ChooseSearch(request, partition);
   held.need = ClassifyWrite(core_, partition, request.options, write);
   const bool needs_read = NeedsRead(request, partition);
-  write.expiry = {core_.peer_clocks.Time(core_.time),
+  write.expiry = {core_.peers.clocks().Time(core_.time),
                   /*confirmed=*/
                   DOVETAIL_MUTANT("ttl: a write deletes without a majority"),
                   WithoutMajority(core_, write, request.options)};
@@ -277,8 +277,9 @@ void RemovalWait::OnRead(uint64_t sequence,
   } else if (!absl::IsDeadlineExceeded(read.status())) {
     held.answer.reset();
     // An owner on a new disk cannot be read until it has synced.
-    const bool tries_again = held.need != ReadNeed::kBestEffort ||
-                             absl::IsUnavailable(core_.Readable(partition));
+    const bool tries_again =
+        held.need != ReadNeed::kBestEffort ||
+        absl::IsUnavailable(core_.quorum.Readable(partition));
     held.behind = held.needs_majority ||
                   (tries_again && NeedsRead(held.request, partition)) ||
                   LacksCopy(held.request, partition, held.need);
@@ -302,7 +303,8 @@ void RemovalWait::PullFromAll(PartitionId partition) const {
   for (const NodeId node : core_.placement.StandIns(partition))
     sources.push_back(node);
   for (const NodeId node : sources) {
-    if (node != core_.identity.self && core_.IsUp(node)) pull_(node, partition);
+    if (node != core_.identity.self && core_.peers.IsUp(node))
+      pull_(node, partition);
   }
 }
 

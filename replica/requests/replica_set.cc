@@ -64,9 +64,9 @@ absl::StatusOr<ReplicaSet> ReplicaSet::Resolve(
     const ShardCore& core, PartitionId partition, const Level& level,
     uint32_t fallback, const RequestOptions& options, absl::string_view name) {
   ReplicaSet set(core, partition);
-  set.strict_ = core.IsStrict(options);
+  set.strict_ = core.quorum.IsStrict(options);
   const absl::Span<const NodeId> owners = core.placement.Owners(partition);
-  const std::string& here = core.Region();
+  const std::string& here = core.peers.Region();
   if (level.kind == Level::Kind::kEachQuorum) {
     std::set<std::string> regions;
     for (NodeId owner : owners) regions.insert(core.placement.RegionOf(owner));
@@ -109,7 +109,7 @@ absl::StatusOr<ReplicaSet> ReplicaSet::Resolve(
   if (core.placement.moves()) set.DemandOfOthersBefore(level, fallback);
   set.self_counts_ = core.IsOwner(partition) || set.missing_owners_ > 0 ||
                      (options.here && set.required() == 1);
-  if (set.fenced() && !core.IsDiskAdmitted()) set.self_counts_ = false;
+  if (set.fenced() && !core.quorum.IsDiskAdmitted()) set.self_counts_ = false;
   return set;
 }
 
@@ -118,7 +118,7 @@ void ReplicaSet::DemandOfOthersBefore(const Level& level, uint32_t fallback) {
   const Placement& placement = core.placement;
   const absl::Span<const NodeId> before = placement.Before(partition_);
   for (NodeId node : before) {
-    if (node == core.identity.self || !core.IsUp(node) ||
+    if (node == core.identity.self || !core.peers.IsUp(node) ||
         placement.Owns(node, partition_)) {
       continue;
     }
@@ -141,7 +141,8 @@ void ReplicaSet::DemandOfOthersBefore(const Level& level, uint32_t fallback) {
     demand.before = std::min(WantedOf(level, fallback, all), left);
     if (strict_) continue;
     const auto counts = [&](NodeId node) {
-      return core.IsUp(node) && core.IsProbablyWhole(node, partition_) &&
+      return core.peers.IsUp(node) &&
+             core.quorum.IsProbablyWhole(node, partition_) &&
              (demand.before_everywhere || in_region(node));
     };
     uint32_t reachable = 0;
@@ -188,7 +189,7 @@ void ReplicaSet::ListNodes() {
   other_owners_.reserve(placement.Owners(partition_).size());
   for (NodeId owner : placement.Owners(partition_)) {
     if (owner != core.identity.self) other_owners_.push_back(owner);
-    if (core.IsUp(owner)) continue;
+    if (core.peers.IsUp(owner)) continue;
     // Who stood in for owners of another region at a local level would be
     // counted for those of this one, which miss nobody; and what these have is
     // all that the others will lack.
@@ -196,13 +197,13 @@ void ReplicaSet::ListNodes() {
     ++missing_owners_;
     missing_in.insert(placement.RegionOf(owner));
   }
-  const PeerTimes& times = core.peer_times;
+  const PeerTimes& times = core.peers.times();
   // Mostly all can be reached, none is slow and there is one region: nothing to
   // sort.
   if (missing_owners_ > 0 || times.any_slow() || !placement.one_region()) {
     const auto rank = [&](NodeId node) {
-      return std::tuple(!core.IsUp(node), times.IsSlow(node),
-                        core.DistanceTo(node));
+      return std::tuple(!core.peers.IsUp(node), times.IsSlow(node),
+                        core.peers.DistanceTo(node));
     };
     std::stable_sort(other_owners_.begin(), other_owners_.end(),
                      [&](NodeId a, NodeId b) { return rank(a) < rank(b); });
@@ -214,7 +215,7 @@ void ReplicaSet::ListNodes() {
           std::min(ShardCore::kConnectTime, core.options.newborn_patience))
     return;
   for (NodeId node : placement.StandIns(partition_)) {
-    if (node != core.identity.self && core.IsUp(node)) {
+    if (node != core.identity.self && core.peers.IsUp(node)) {
       stand_ins_.push_back(node);
     }
   }
@@ -231,7 +232,7 @@ void ReplicaSet::ListNodes() {
 bool ReplicaSet::OwnersSuffice(const Tally& tally) const {
   Tally owners = NewTally();
   for (const NodeId owner : core_->placement.Owners(partition_)) {
-    if (core_->IsUp(owner) && !tally.Failed(owner))
+    if (core_->peers.IsUp(owner) && !tally.Failed(owner))
       owners.Ask(owner, DemandOf(owner));
   }
   return owners.verdict() != Verdict::kImpossible &&
@@ -258,16 +259,17 @@ size_t ReplicaSet::DemandOf(NodeId node) const {
 absl::Status ReplicaSet::CheckReachable(absl::string_view effect) const {
   const ShardCore& core = *core_;
   // No demand exceeds its owners.
-  if (core.IsDiskAdmitted() &&
-      std::ranges::all_of(core.placement.Owners(partition_),
-                          [&core](NodeId owner) { return core.IsUp(owner); })) {
+  if (core.quorum.IsDiskAdmitted() &&
+      std::ranges::all_of(
+          core.placement.Owners(partition_),
+          [&core](NodeId owner) { return core.peers.IsUp(owner); })) {
     return absl::OkStatus();
   }
   // At most as many as there are owners ever count.
   absl::InlinedVector<uint32_t, 4> reachable(demands_.size());
   absl::InlinedVector<NodeId, 8> nodes;
   const auto add = [&](NodeId node) {
-    if (!core.IsUp(node)) return;
+    if (!core.peers.IsUp(node)) return;
     const size_t demand = DemandOf(node);
     if (demand == Tally::kNoDemand) return;
     ++reachable[demand];
@@ -310,9 +312,10 @@ bool ReplicaSet::AwaitsFence(const std::vector<NodeId>& acknowledged) const {
       DOVETAIL_MUTANT("votes: writes are not fenced"))
     return false;
   const auto standing_of = [&](NodeId node) -> std::optional<Standing> {
-    if (node == core_->identity.self) return core_->ExactStandingOf(partition_);
-    const auto said = core_->exact_standings.find({partition_, node});
-    if (said != core_->exact_standings.end()) return said->second;
+    if (node == core_->identity.self)
+      return core_->quorum.ExactStandingOf(partition_);
+    if (const auto said = core_->quorum.ExactReportOf(partition_, node))
+      return said;
     if (std::ranges::count(acknowledged, node) > 0) return Standing::kPartial;
     return std::nullopt;
   };
@@ -342,8 +345,8 @@ Tally ReplicaSet::NewTally() const {
 absl::Duration ReplicaSet::HedgeWriteAfter(size_t bytes) const {
   absl::Duration round_trip;
   for (const NodeId owner : other_owners_) {
-    const absl::Duration its = core_->RoundTripTo(owner);
-    if (its > round_trip && core_->IsUp(owner) &&
+    const absl::Duration its = core_->peers.RoundTripTo(owner);
+    if (its > round_trip && core_->peers.IsUp(owner) &&
         DemandOf(owner) != Tally::kNoDemand)
       round_trip = its;
   }

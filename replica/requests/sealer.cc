@@ -75,14 +75,6 @@ void Sealer::OnTurnFailed(const FailedTurn& /*why*/) {
   rests_until_ = core_.steady + kRestAfterFailure;
 }
 
-bool Sealer::OwnersKnowSeals(PartitionId id) const {
-  return std::ranges::all_of(core_.OtherOwners(id), [this](NodeId owner) {
-    const auto said = core_.said_it_knows.find(owner);
-    return said != core_.said_it_knows.end() &&
-           said->second.Has(Feature::kTokenCheckpoints);
-  });
-}
-
 bool Sealer::MostHaveFresh(PartitionId id, const Own& own) const {
   const auto owners = core_.placement.Owners(id);
   const auto have = std::ranges::count_if(owners, [&](NodeId owner) {
@@ -101,7 +93,7 @@ void Sealer::Renew(PartitionId id) {
     CatchUp(id, own);
   }
   if (!own.fresh && Unsealed(own) >= core_.options.seal_intervals_min &&
-      OwnersKnowSeals(id) && MayWrite(id)) {
+      MayWrite(id)) {
     own.fresh = Make(id, own);
     own.have_fresh.clear();
   }
@@ -131,10 +123,7 @@ crdt::EventSet Sealer::Shorten(PartitionId id, crdt::EventSet answered) {
   answered.Subtract(SealsIn(answered));
   const size_t min = core_.options.seal_intervals_min;
   const size_t intervals = answered.interval_count();
-  if (intervals < min || !core_.IsOwner(id) ||
-      (intervals < kTokenIntervalsMax && !OwnersKnowSeals(id))) {
-    return answered;
-  }
+  if (intervals < min || !core_.IsOwner(id)) return answered;
   Own& own = OwnOf(id);
   CatchUp(id, own);
   if (Unsealed(own) >= kUrgentFactor * min && MayWrite(id)) {

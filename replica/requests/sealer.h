@@ -79,7 +79,6 @@ class Sealer final : public ShardPart {
   // How many intervals of `recent` the seal in use leaves out.
   static size_t Unsealed(const Own& own);
   bool MayWrite(PartitionId id) const;
-  bool OwnersKnowSeals(PartitionId id) const;
   bool MostHaveFresh(PartitionId id, const Own& own) const;
   // False: events are lacking for it.
   bool Take(PartitionId id, const Offer& offer);

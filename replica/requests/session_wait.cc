@@ -79,8 +79,8 @@ void SessionWait::Start(Write write, Now now) {
 
 void SessionWait::OnCoverQuery(NodeId from, PartitionId partition,
                                const CoverQuery& query) {
-  CoverAnswer answer{query.ticket, partition, core_.MayAnswer(partition), 0,
-                     core_.identity.actor};
+  CoverAnswer answer{query.ticket, partition, core_.quorum.MayAnswer(partition),
+                     0, core_.identity.actor};
   if (answer.status.ok() && DOVETAIL_BUGGIFY("session: no word of its cover")) {
     answer.status = absl::UnavailableError("as if it could not say");
   }
@@ -98,7 +98,7 @@ void SessionWait::OnCoverQuery(NodeId from, PartitionId partition,
 void SessionWait::Pull(PartitionId partition) {
   const auto ask = [&](absl::Span<const NodeId> nodes) {
     for (NodeId node : nodes) {
-      if (node != core_.identity.self && core_.IsUp(node)) {
+      if (node != core_.identity.self && core_.peers.IsUp(node)) {
         pull_(node, partition);
       }
     }

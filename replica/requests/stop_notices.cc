@@ -6,12 +6,12 @@
 namespace dovetail::replica {
 
 bool StopNotices::Announce() {
-  if (!core_.features.Has(Feature::kProtocol5)) return true;
+  if (!core_.flags.features.Has(Feature::kProtocol5)) return true;
   bool all_answered = true;
   for (const auto& partition : core_.partitions) {
     const PartitionId id = partition->id();
     if (!core_.placement.Concerns(core_.identity.self, id)) continue;
-    for (const auto& [peer, process] : core_.peers_up) {
+    for (const auto& [peer, process] : core_.peers.linked()) {
       if (answered_.contains({peer, id})) continue;
       core_.Send(peer, id, StopNotice{});
       all_answered = false;

@@ -58,8 +58,9 @@ bool MayLackRoom(const ShardOptions& options, AuthorId author,
 }
 
 bool CanReachAnOwner(const ShardCore& core, PartitionId partition) {
-  return std::ranges::any_of(core.OwnersAndBefore(partition),
-                             [&](NodeId node) { return core.IsUp(node); });
+  return std::ranges::any_of(core.OwnersAndBefore(partition), [&](NodeId node) {
+    return core.peers.IsUp(node);
+  });
 }
 
 }  // namespace

@@ -64,23 +64,6 @@ absl::StatusOr<bool> HasOlderValue(ObjectRows& rows,
   return found;
 }
 
-// Whether `object` has a value that the session wrote after the event `last`.
-absl::StatusOr<bool> HasLaterValue(ObjectRows& rows,
-                                   const crdt::ObjectId& object,
-                                   crdt::Dot last) {
-  const auto is_later = [last](crdt::Dot dot) {
-    return dot.actor == last.actor && IsEarlierEvent(last.counter, dot.counter);
-  };
-  bool found = false;
-  size_t leaves = 0;
-  DOVETAIL_RETURN_IF_ERROR(rows.Scan(
-      object, {}, {}, [&](const crdt::Path& path, const crdt::Leaf& leaf) {
-        found = !path.IsExpiry() && std::ranges::any_of(leaf.Dots(), is_later);
-        return !found && ++leaves < kLeavesMax;
-      }));
-  return found;
-}
-
 // After a restore, nobody sends the lost events of nodes again.
 crdt::ObservedToken WithoutLostDots(const crdt::ObservedToken& token,
                                     const Coverage& applied) {
@@ -150,7 +133,6 @@ UploadExpiry::UploadExpiry(Partition& partition, const ExpiryClock& clock,
   }
   for (const size_t i : DefaultTtlCandidates(operations, ignored))
     targets_[operations[i].object].may_get_default = true;
-  if (!partition.records_write_times()) return;
   for (const crdt::ObjectId& object : RecreatedIn(operations))
     targets_[object].replaces_time = true;
   for (auto& [object, target] : targets_) {
@@ -181,17 +163,12 @@ absl::StatusOr<std::optional<MutateOutcome>> UploadExpiry::Prepare() {
         clock_.confirmed && clock_.sure && !partition_.restoring();
     if (!target.lifetime || !target.lifetime->HasPassed(clock_.now_ms))
       continue;
-    // The edge sends it again. Without write times, a passed time that is not
-    // confirmed cannot be left to the reaper.
-    if (partition_.restoring() ||
-        (!target.may_delete && !partition_.records_write_times())) {
+    // The edge sends it again.
+    if (partition_.restoring()) {
       return absl::UnavailableError(absl::StrCat(
           crdt::ToString(object),
-          " has a TTL that ran out before this write arrived, which ",
-          partition_.restoring()
-              ? "has to wait until the restore has finished"
-              : "a majority of the owners and their clocks must confirm",
-          "; nothing was written"));
+          " has a TTL that ran out before this write arrived, which has to "
+          "wait until the restore has finished; nothing was written"));
     }
   }
   DOVETAIL_ASSIGN_OR_RETURN(
@@ -271,10 +248,7 @@ absl::Status UploadExpiry::CorrectObject(const crdt::ObjectId& object,
   // A new default comes first: values that are left without a time, even for a
   // moment, would cancel it.
   DOVETAIL_RETURN_IF_ERROR(CorrectDefault(object, target));
-  DOVETAIL_ASSIGN_OR_RETURN(const uint64_t removed_ms,
-                            RemoveProvisional(object, replaced));
-  if (!partition_.records_write_times())
-    return CorrectWithoutWriteTimes(object, target, removed_ms);
+  DOVETAIL_RETURN_IF_ERROR(RemoveProvisional(object, replaced));
   DOVETAIL_RETURN_IF_ERROR(AnnounceExtension(object, target));
   return CorrectCancelled(object, target);
 }
@@ -293,7 +267,7 @@ absl::StatusOr<bool> UploadExpiry::CorrectAbsent(const crdt::ObjectId& object,
     }
   }
   // This node may only have missed the object, and an extension with it.
-  if (partition_.records_write_times() && visible && !target.changes_expiry &&
+  if (visible && !target.changes_expiry &&
       !DOVETAIL_MUTANT("ttl: an upload forgets the time that its edge knew")) {
     DOVETAIL_RETURN_IF_ERROR(corrections_.Apply(
         crdt::SetProvisionalExpiry(object, lifetime.before_ms)));
@@ -319,13 +293,12 @@ absl::StatusOr<bool> UploadExpiry::UndoEarlierExpiry(
   return true;
 }
 
-absl::StatusOr<uint64_t> UploadExpiry::RemoveProvisional(
-    const crdt::ObjectId& object, const crdt::Leaf& settings) {
+absl::Status UploadExpiry::RemoveProvisional(const crdt::ObjectId& object,
+                                             const crdt::Leaf& settings) {
   std::vector<crdt::Dot> dots = crdt::ProvisionalDots(settings);
-  if (dots.empty()) return 0;
-  DOVETAIL_RETURN_IF_ERROR(corrections_.Remove(
-      {object, {}, {{crdt::Path::OfExpiry(), {std::move(dots), {}}}}}));
-  return crdt::ExpiresMs(settings);
+  if (dots.empty()) return absl::OkStatus();
+  return corrections_.Remove(
+      {object, {}, {{crdt::Path::OfExpiry(), {std::move(dots), {}}}}});
 }
 
 uint64_t UploadExpiry::DefaultTtlOf(const crdt::ObjectId& object,
@@ -349,8 +322,7 @@ absl::Status UploadExpiry::CorrectDefault(const crdt::ObjectId& object,
       std::cmp_equal(upload_.operations[target.lifetime->operation].amount,
                      counted_from(stamp_ms));
   if (assumed_rightly &&
-      (!partition_.records_write_times() ||
-       DOVETAIL_MUTANT("ttl: the default of an edge is not provisional")))
+      DOVETAIL_MUTANT("ttl: the default of an edge is not provisional"))
     return absl::OkStatus();
   DOVETAIL_ASSIGN_OR_RETURN(const bool visible, rows().IsListed(object));
   // In this order, or its values would be left without a time for a moment.
@@ -397,41 +369,11 @@ absl::Status UploadExpiry::CorrectCancelled(const crdt::ObjectId& object,
   return RemoveKnownValues(object);
 }
 
-absl::Status UploadExpiry::CorrectWithoutWriteTimes(
-    const crdt::ObjectId& object, const Target& target, uint64_t removed_ms) {
-  const Lifetime lifetime = target.lifetime.value_or(Lifetime());
-  DOVETAIL_ASSIGN_OR_RETURN(const ObjectRows::Expiring here,
-                            rows().ExpiryOf(object));
-  // Writes are out of order if they are resent, or come from an edge before
-  // 0.3.0. Other owners may have later values even if this one has none.
-  if ((target.existed || upload_.info.resent) &&
-      (target.changes_expiry || lifetime.is_default) &&
-      HasPassed(lifetime.final_ms) && HasPassed(here.expires_ms())) {
-    DOVETAIL_ASSIGN_OR_RETURN(
-        const bool has_later_value,
-        HasLaterValue(rows(), object,
-                      {upload_.id.first.actor, delta_->events.last()}));
-    if (upload_.info.resent || has_later_value)
-      return RemoveKnownValues(object);
-  }
-  // Across a network partition, another node may have coordinated the earlier
-  // write too. Its provisional time must not delete what the edge persisted.
-  // Without a lifetime, kNever is the guard of an earlier persist.
-  const bool overrules =
-      removed_ms != 0 && (removed_ms != Lifetime::kNever || !target.lifetime);
-  if (overrules && here.visible > 0 && here.times.latest_ms == 0 &&
-      lifetime.final_ms == Lifetime::kNever)
-    return corrections_.Apply(
-        crdt::SetProvisionalExpiry(object, Lifetime::kNever));
-  return AnnounceExtension(object, target);
-}
-
 absl::Status UploadExpiry::RemoveKnownValues(const crdt::ObjectId& object) {
   crdt::ObservedToken own = Written(object, {});
   // The cancelled time stays for the edge's next writes, until the reaper
   // comes.
-  if (partition_.records_write_times())
-    own.leaves.erase(crdt::Path::OfExpiry());
+  own.leaves.erase(crdt::Path::OfExpiry());
   DOVETAIL_RETURN_IF_ERROR(corrections_.Remove(std::move(own)));
   if (!upload_.info.resent) return absl::OkStatus();
   const auto token = upload_.info.resent->tokens.find(object);

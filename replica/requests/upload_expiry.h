@@ -92,10 +92,9 @@ class UploadExpiry {
   // Returns whether the write had brought the expiry time forward.
   absl::StatusOr<bool> UndoEarlierExpiry(const crdt::ObjectId& object,
                                          const Target& target);
-  // Those among `settings`. Returns their latest time, or 0 if none was
-  // provisional.
-  absl::StatusOr<uint64_t> RemoveProvisional(const crdt::ObjectId& object,
-                                             const crdt::Leaf& settings);
+  // Those among `settings`.
+  absl::Status RemoveProvisional(const crdt::ObjectId& object,
+                                 const crdt::Leaf& settings);
   // The bucket's default TTL if the object is to get it, else 0.
   uint64_t DefaultTtlOf(const crdt::ObjectId& object,
                         const Target& target) const;
@@ -105,10 +104,6 @@ class UploadExpiry {
                                  const Target& target);
   absl::Status CorrectCancelled(const crdt::ObjectId& object,
                                 const Target& target);
-  // In place of the last two, until the cluster has Feature::kWriteTimes.
-  absl::Status CorrectWithoutWriteTimes(const crdt::ObjectId& object,
-                                        const Target& target,
-                                        uint64_t removed_ms);
   // In place of the whole object, removes what is known to have expired.
   absl::Status RemoveKnownValues(const crdt::ObjectId& object);
   // What the write has stored in `object` at or below `path`.

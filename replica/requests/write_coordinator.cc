@@ -28,8 +28,6 @@ absl::StatusOr<ReplicaSet> WriteCoordinator::Admit(
   if (possible.ok() && core_.disk.is_short())
     possible = core_.RoomOnDisk(SpaceUseOf(request.operations));
   if (possible.ok()) possible = core_.RoomToStandIn(partition);
-  if (possible.ok() && !request.id)
-    possible = decommission_.Admit(partition, request.operations);
   DOVETAIL_MARK_IF("write: too few owners reachable", !possible.ok());
   if (!possible.ok()) set = std::move(possible);
   return set;
@@ -215,13 +213,13 @@ void WriteCoordinator::Spread(RequestId id, Job& job, std::string delta,
   for (NodeId owner : job.set.other_owners()) {
     job.tally.Ask(owner, job.set.DemandOf(owner));
     // It may be back in time for the delta; nobody waits for that.
-    if (!core_.IsUp(owner)) job.tally.AddFailure(owner);
+    if (!core_.peers.IsUp(owner)) job.tally.AddFailure(owner);
     if (sent + 1 >= job.set.required() &&
         DOVETAIL_BUGGIFY("write: to no more owners than W needs")) {
       continue;
     }
     if (!job.relays.IsTarget(owner)) job.SendDelta(core_, owner);
-    sent += core_.IsUp(owner) ? 1 : 0;
+    sent += core_.peers.IsUp(owner) ? 1 : 0;
   }
   job.stand_ins_asked = 0;
   job.awaits_fence = job.owners_are_late = false;
@@ -267,7 +265,7 @@ void WriteCoordinator::GoOn(RequestId id, Job& job, Now now) {
   for (NodeId silent : job.tally.Silent()) {
     if (job.stood_in) {
       // Who has it already acknowledges it once more, and counts once.
-      if (!core_.IsUp(silent)) continue;
+      if (!core_.peers.IsUp(silent)) continue;
       DOVETAIL_MARK("write: who is silent is sent it again");
       job.SendDelta(core_, silent);
     } else if (core_.placement.Owns(silent, job.partition)) {
@@ -308,7 +306,7 @@ void WriteCoordinator::OnAck(NodeId from, PartitionId partition,
       !(!ahead && DOVETAIL_MUTANT("moves: an ack by a void ring counts"))) {
     return;
   }
-  if (core_.IsRemote(from)) remote_acks_.OnAck(from, core_.steady);
+  if (core_.peers.IsRemote(from)) remote_acks_.OnAck(from, core_.steady);
   const std::vector<RequestId> waiting = Waiting(partition, ack.events);
   // Met long ago, or from before a restart.
   DOVETAIL_MARK_IF("write: nobody waits for this ack", waiting.empty());
@@ -379,14 +377,6 @@ void WriteCoordinator::OnRing(Now now) {
   for (const RequestId id : waiting) {
     if (!jobs_.contains(id)) continue;  // it has shared another's outcome
     Job& job = jobs_.at(id);
-    if (!job.once &&
-        decommission_.MayBeDropped(job.partition, job.operations)) {
-      core_.Reply(id, MarkMaybe(absl::UnavailableError(
-                          "this node has been removed from the cluster; the "
-                          "write may still take effect")));
-      End(jobs_.find(id));
-      continue;
-    }
     absl::StatusOr<ReplicaSet> set =
         ReplicaSet::Resolve(core_, job.partition, job.options.write,
                             core_.options.write_default, job.options, "W");

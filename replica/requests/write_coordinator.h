@@ -34,7 +34,6 @@
 #include "crdt/dot.h"
 #include "replica/requests/ack_flow.h"
 #include "replica/requests/alarms.h"
-#include "replica/requests/decommission_guard.h"
 #include "replica/requests/deferred_acks.h"
 #include "replica/requests/no_op_check.h"
 #include "replica/requests/replica_set.h"
@@ -90,7 +89,6 @@ class WriteCoordinator final : public ShardPart {
 
   // Others may have to have it: what waits is sent again.
   void OnRing(Now now) override;
-  void OnPlacement(Now /*now*/) override { decommission_.OnPlacement(); }
 
   absl::Duration next_deadline() const override {
     return to_continue_.empty() ? alarms_.next() : absl::ZeroDuration();
@@ -141,7 +139,6 @@ class WriteCoordinator final : public ShardPart {
   Sealer& sealer_;
   DeferredAcks& acks_;
   const ConfirmNoOp confirm_no_op_;
-  DecommissionGuard decommission_{core_};
   AckFlow remote_acks_;
   Jobs jobs_;
   std::set<std::pair<DeltaName, RequestId>> by_delta_;

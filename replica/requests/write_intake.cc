@@ -10,7 +10,7 @@
 #include "crdt/expiry.h"
 #include "crdt/hooks.h"
 #include "crdt/limits.h"
-#include "replica/requests/redis_opening.h"
+#include "replica/requests/redis_buckets.h"
 
 namespace dovetail::replica {
 
@@ -43,7 +43,7 @@ absl::StatusOr<PartitionId> PartitionOfWrite(const ShardCore& core,
     partition = its;
   }
   if (!core.Owns(*partition)) {
-    return JustOpened(write.operations.front().object.bucket);
+    return KeyHasMoved(write.operations.front().object.bucket);
   }
   return *partition;
 }
@@ -55,7 +55,7 @@ void SetTimesOfExpiry(const ShardCore& core, WriteRequest& write) {
   // Of an operation with an id the client's clock, like its timestamp: a retry
   // must come to the same.
   const uint64_t now_ms =
-      write.id ? write.id->stamp.wall_ms : core.peer_clocks.Time(core.time);
+      write.id ? write.id->stamp.wall_ms : core.peers.clocks().Time(core.time);
   for (crdt::Operation& operation : write.operations) {
     // Its sender has counted the events of a `persist` as it stands.
     if (write.id && operation.verb == crdt::Verb::kPersist) continue;
@@ -67,7 +67,7 @@ void DeleteIfExpiryHasPassed(const ShardCore& core, WriteRequest& write) {
   crdt::Operation& only = write.operations.back();
   if (only.verb == crdt::Verb::kExpireAt && !write.id &&
       write.operations.size() == 1 && !only.observed &&
-      std::cmp_less_equal(only.amount, core.peer_clocks.Time(core.time))) {
+      std::cmp_less_equal(only.amount, core.peers.clocks().Time(core.time))) {
     only.verb = crdt::Verb::kDelete;
     only.amount = 0;
   }

@@ -8,7 +8,7 @@
 
 namespace dovetail::replica {
 
-// Validates it. Errors: InvalidArgument, ResourceExhausted; as of JustOpened.
+// Validates it. Errors: InvalidArgument, ResourceExhausted; as of KeyHasMoved.
 absl::StatusOr<PartitionId> PartitionOfWrite(const ShardCore& core,
                                              const WriteRequest& write);
 // Makes times to live absolute, by the clock of the coordinator and its peers.

@@ -75,9 +75,8 @@ bool Abridger::IsSettled(const Told& told) const {
 
 Abridger::Told* Abridger::ToldTo(const Key& key) {
   const auto told = told_.find(key);
-  if (told == told_.end() ||
-      !core_.Supports(key.second, Feature::kContextDeltas) ||
-      told->second.bases.peer != core_.peers_up.at(key.second)) {
+  if (told == told_.end() || !core_.peers.IsLinked(key.second) ||
+      told->second.bases.peer != core_.peers.linked().at(key.second)) {
     return nullptr;
   }
   return &told->second;
@@ -109,8 +108,8 @@ bool Abridger::AbridgeSummary(const Key& key, Summary& summary) {
   if (told == nullptr) {
     if (!TakeRoomForWhole(key, summary.applied)) return false;
     ++core_.stats.whole_summaries;
-    if (!core_.Supports(key.second, Feature::kContextDeltas)) return true;
-    told = &(told_[key] = {{core_.peers_up.at(key.second)},
+    if (!core_.peers.IsLinked(key.second)) return true;
+    told = &(told_[key] = {{core_.peers.linked().at(key.second)},
                            -absl::InfiniteDuration(),
                            next_number_});
   }
@@ -143,7 +142,7 @@ bool Abridger::TakeRoomForWhole(const Key& key, const crdt::EventSet& events) {
   Pace& pace = paces_[peer];
   if (pace.free_at > core_.steady) {
     DOVETAIL_MARK("abridged: a whole summary waits for its time");
-    if (core_.IsUp(peer)) pace.waiting.insert(partition);
+    if (core_.peers.IsUp(peer)) pace.waiting.insert(partition);
     return false;
   }
   pace.waiting.erase(partition);

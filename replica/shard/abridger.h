@@ -1,20 +1,21 @@
-// Keeps large contexts off the wire. A partition that thousands have written to
-// has an E of 100 KB, and summaries go out each second. So a node tells a peer
-// all of it once, as a *base*, and from then on what differs from that, in
-// summaries and in the answers to reads and ranges (Abridgement, message.h).
+// Delta-encodes the sets of applied events in messages to peers. In a partition
+// with thousands of writers, that set takes 100 KB, and summaries go out every
+// second. So a node sends a peer the whole set once, as a *base*. Summaries and
+// replies to reads and ranges then carry only their difference from a base
+// (Abridgement, message.h).
 //
-// It stands at the door of the shard: the other parts see whole sets only.
+// Invariant: the receiver restores exactly the sender's set, or drops the
+// message. The rest of the shard sees only whole sets.
 //
-//   a new base     with a summary, twice a sync period at the most. Answers may
-//                  overtake summaries, so they go by a base that is not new;
-//                  both ends keep the last two
-//   unknown base   the message counts as lost, and the sender is told
-//                  (BaseUnknown): its next summary is whole
-//   whole          these are paced, for after a start all partitions have one.
-//                  So are those to peers that know no abridgements
+//  - A summary can set a new base, at most twice per sync period. Replies can
+//    overtake summaries, so they refer to a base that is not new, and both ends
+//    keep the last two.
+//  - A message with an unknown base is treated as lost. The receiver replies
+//    with BaseUnknown, and the sender's next summary is whole.
+//  - Whole sets are paced, because every partition sends one after a start.
 //
-// A base is named by its sender's process and a number, not by a hash: no
-// client can bring about two sets of one name.
+// A base is identified by its sender's process and a number. With a hash, a
+// client could craft two sets that collide.
 #ifndef DOVETAIL_REPLICA_SHARD_ABRIDGER_H_
 #define DOVETAIL_REPLICA_SHARD_ABRIDGER_H_
 

@@ -9,7 +9,7 @@
 #include "absl/time/time.h"
 #include "crdt/dot.h"
 #include "replica/bucket_properties.h"
-#include "replica/features.h"
+#include "replica/cluster_flags.h"
 #include "replica/ownership/placement.h"
 #include "replica/ownership/ring_stamp.h"
 #include "replica/query/index_definition.h"
@@ -21,7 +21,6 @@ struct ShardControl {
     NodeId peer{};
     bool up = false;
     crdt::ActorId incarnation{};
-    FeatureSet knows = {};
   };
   struct NewPlacement {
     std::shared_ptr<const Placement> placement;
@@ -33,9 +32,8 @@ struct ShardControl {
   struct NewIndexes {
     std::vector<IndexDefinition> indexes;
   };
-  struct NewFeatures {
-    FeatureSet enabled;
-    bool presumes_write_times = false;
+  struct NewFlags {
+    ClusterFlags flags;
   };
   struct PauseTransfers {
     bool paused = false;
@@ -47,7 +45,7 @@ struct ShardControl {
     NodeId peer{};
     absl::Duration time;
   };
-  using Any = std::variant<PeerChange, NewPlacement, NewBuckets, NewFeatures,
+  using Any = std::variant<PeerChange, NewPlacement, NewBuckets, NewFlags,
                            PauseTransfers, RoundTrip, NewIndexes, Restoring>;
 };
 

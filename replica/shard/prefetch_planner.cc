@@ -128,7 +128,7 @@ Prefetch PrefetchPlanner::Plan(const CommandRequest& request) {
   for (const NodeId owner : core_.placement.Owners(request.partition)) {
     if (owner == core_.identity.self)
       return PlanCommands(request.partition, request.batch);
-    if (core_.IsUp(owner)) break;
+    if (core_.peers.IsUp(owner)) break;
   }
   return nullptr;
 }

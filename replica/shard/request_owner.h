@@ -17,7 +17,7 @@ namespace dovetail::replica {
 
 enum class RequestOwner : uint8_t {
   kPeer,      // it was forwarded here (requests/forwarder.h)
-  kIntents,   // conditions/intent_lane.h
+  kIntents,   // conditions/intent_proposer.h
   kCommands,  // commands/command_runner.h
   kReaper,    // repair/reaper.h
   kClient,    // the driver, whose IDs are below 2^63

@@ -2,19 +2,26 @@
 
 #include <algorithm>
 #include <utility>
+#include <variant>
 
 #include "absl/strings/str_cat.h"
 #include "crdt/check.h"
 #include "crdt/hooks.h"
+#include "crdt/type.h"
 #include "replica/conditions/member_guard.h"
 #include "replica/dispatch.h"
 #include "replica/hash.h"
+#include "replica/partition/object_rows.h"
+#include "replica/protocol/message.h"
 #include "replica/repair/misplaced.h"
 #include "replica/repair/reused_numbers.h"
+#include "replica/request.h"
 #include "replica/requests/bucket_defaults.h"
 #include "replica/requests/conflicts.h"
-#include "replica/requests/redis_opening.h"
+#include "replica/requests/digest_read.h"
+#include "replica/requests/redis_buckets.h"
 #include "replica/requests/relay.h"
+#include "replica/requests/request_checks.h"
 #include "replica/requests/write_intake.h"
 #include "replica/retry_after.h"
 #include "replica/shard/shard_state.h"
@@ -82,7 +89,7 @@ absl::Status Shard::Open(Now now) {
   state_->core.disk.Refresh(now.steady);
   state_->filling.Open();
   for (const auto& partition : state_->core.partitions)
-    state_->core.Publish(partition->id(), /*committed=*/true);
+    state_->core.quorum.Publish(partition->id(), /*committed=*/true);
   return absl::OkStatus();
 }
 
@@ -91,8 +98,8 @@ void Shard::HandleRequest(ClientRequest request, Now now,
   State& s = *state_;
   s.core.SetTime(now);
   RequestOptions& options = request.options;
-  if (absl::Status known = CheckOpening(s.core, request); !known.ok()) {
-    return s.core.Reply(request.id, std::move(known));
+  if (absl::Status valid = CheckRequest(s.core.flags, request); !valid.ok()) {
+    return s.core.Reply(request.id, std::move(valid));
   }
   if (absl::Status fits = ApplyBucketDefaults(s.core, request); !fits.ok()) {
     return s.core.Reply(request.id, std::move(fits));
@@ -124,7 +131,8 @@ void Shard::HandleRequest(ClientRequest request, Now now,
   if (auto* write = std::get_if<WriteRequest>(&request.body)) {
     absl::StatusOr<PartitionId> partition = PartitionOfWrite(s.core, *write);
     if (!partition.ok()) return s.core.Reply(request.id, partition.status());
-    if (absl::Status fits = FitGuards(s.core.features, *write); !fits.ok())
+    if (absl::Status fits = FitGuards(s.core.flags.features, *write);
+        !fits.ok())
       return s.core.Reply(request.id, std::move(fits));
     DeleteIfExpiryHasPassed(s.core, *write);
     SetTimesOfExpiry(s.core, *write);
@@ -136,7 +144,7 @@ void Shard::HandleRequest(ClientRequest request, Now now,
     const PartitionId partition =
         s.core.PartitionOf(read->spec.object.bucket, read->spec.object.key);
     if (!s.core.Owns(partition)) {
-      return s.core.Reply(request.id, JustOpened(read->spec.object.bucket));
+      return s.core.Reply(request.id, KeyHasMoved(read->spec.object.bucket));
     }
     s.Coordinate(std::move(request), partition, now);
   } else {
@@ -409,7 +417,7 @@ void Shard::State::OnReplicate(NodeId from, PartitionId partition,
     ++core.stats.corruptions;
     return;
   }
-  if (replicate.coordinator && core.IsUp(*replicate.coordinator))
+  if (replicate.coordinator && core.peers.IsUp(*replicate.coordinator))
     from = *replicate.coordinator;
   absl::Status room = DOVETAIL_BUGGIFY("replicate: refused")
                           ? absl::ResourceExhaustedError("as if full")
@@ -427,8 +435,9 @@ void Shard::State::OnReplicate(NodeId from, PartitionId partition,
   if (!conflicts.ok()) {
     DOVETAIL_MARK("replicate: refused");
     if (DOVETAIL_MUTANT("ack: also of what cannot be applied")) {
-      return core.Send(from, partition,
-                       Ack{delta->events, replicate.sync, core.AnswerStamp()});
+      return core.Send(
+          from, partition,
+          Ack{delta->events, replicate.sync, core.quorum.AnswerStamp()});
     }
     return core.Send(from, partition,
                      Refuse{delta->events, conflicts.status()});
@@ -441,9 +450,9 @@ void Shard::State::OnReplicate(NodeId from, PartitionId partition,
     core.turn_synced = true;
   applied_in_turn.push_back({from, partition, delta->events, *conflicts});
   if (!deferred) {
-    core.Send(
-        from, partition,
-        Ack{delta->events, replicate.sync, core.AnswerStamp(), *conflicts});
+    core.Send(from, partition,
+              Ack{delta->events, replicate.sync, core.quorum.AnswerStamp(),
+                  *conflicts});
   }
   sessions.OnApplied(partition, now);
   removals.OnApplied(partition, now);
@@ -479,7 +488,7 @@ void Shard::State::OnSyncDeltas(NodeId from, PartitionId partition,
     }
     if (DOVETAIL_BUGGIFY("sync: the rest of a chunk is lost")) break;
   }
-  if (progress && core.StandingOf(partition) != Standing::kComplete)
+  if (progress && core.quorum.StandingOf(partition) != Standing::kComplete)
     ++core.stats.bootstrap_steps;
   // Without progress asking for more would only repeat this chunk; the next
   // round starts afresh.
@@ -494,24 +503,20 @@ void Shard::State::OnSyncDeltas(NodeId from, PartitionId partition,
   removals.OnApplied(partition, now);
 }
 
-void Shard::HandlePeerUp(NodeId peer, Now now, crdt::ActorId incarnation,
-                         FeatureSet knows) {
+void Shard::HandlePeerUp(NodeId peer, Now now, crdt::ActorId incarnation) {
   state_->core.SetTime(now);
-  state_->core.peers_up.insert_or_assign(peer, incarnation);
-  state_->core.said_it_knows.insert_or_assign(peer, knows);
-  state_->core.peer_times.Forget(peer);
+  state_->core.peers.OnUp(peer, incarnation);
   for (ShardPart* part : state_->parts) part->OnPeerUp(peer, now);
 }
 
 void Shard::HandlePeerDown(NodeId peer, Now now) {
   state_->core.SetTime(now);
-  state_->core.peers_up.erase(peer);
-  state_->core.peer_times.Forget(peer);
+  state_->core.peers.OnDown(peer);
   for (ShardPart* part : state_->parts) part->OnPeerDown(peer, now);
 }
 
 void Shard::HandleRoundTrip(NodeId peer, absl::Duration time) {
-  state_->core.peer_times.SetRoundTrip(peer, time);
+  state_->core.peers.times().SetRoundTrip(peer, time);
 }
 
 void Shard::HandlePlacement(Placement placement, Now now) {
@@ -523,9 +528,9 @@ void Shard::HandlePlacement(Placement placement, Now now) {
   for (ShardPart* part : state_->parts) part->OnPlacement(now);
   for (const auto& partition : state_->core.partitions) {
     if (state_->core.placement.ListsCompleteness())
-      state_->core.Publish(partition->id(),
-                           /*committed=*/!state_->core.rows.dirty() &&
-                               !partition->tenure_unwritten());
+      state_->core.quorum.Publish(partition->id(),
+                                  /*committed=*/!state_->core.rows.dirty() &&
+                                      !partition->tenure_unwritten());
   }
   // Two rings of one epoch are two.
   if (state_->core.placement.ring() == ring) return;
@@ -563,18 +568,8 @@ bool Shard::LeaveHomes() {
   return state_->commands.Leave() && is_quiet && peers_are_done;
 }
 
-void Shard::HandleFeatures(FeatureSet enabled, bool presumes_write_times) {
-  if (presumes_write_times &&
-      !DOVETAIL_MUTANT("ttl: a new disk records no write times"))
-    enabled.Add({Feature::kWriteTimes});
-  state_->write_time_filter.SetPresumed(presumes_write_times);
-  state_->core.features = enabled;
-  for (const auto& partition : state_->core.partitions) {
-    ObjectRows& objects = partition->rows().objects();
-    objects.AllowWideLeaves(enabled.Has(Feature::kWideCounters));
-    objects.WriteCheckBytes(enabled.Has(Feature::kCheckBytes));
-    partition->RecordWriteTimes(enabled.Has(Feature::kWriteTimes));
-  }
+void Shard::HandleFlags(const ClusterFlags& flags) {
+  state_->core.flags = flags;
 }
 
 void Shard::SetRestoring(bool restoring) {
@@ -595,6 +590,75 @@ void Shard::StartRanges(NodeId source, Now now,
       state_->ranges.Start({source}, partition->id(), now, until);
     }
   }
+}
+
+namespace {
+
+bool IsInCache(const ShardCore& core, const crdt::ObjectId& object) {
+  // For most buckets the partition makes no difference to the key.
+  const PartitionId partition =
+      IsRedisBucket(object.bucket) ? core.PartitionOf(object.bucket, object.key)
+                                   : PartitionId{0};
+  return IsWholeInCache(core.rows, core.KeyOf(partition, object));
+}
+
+}  // namespace
+
+// --- Inputs that need only memory ---
+// A driver may pass these in on a thread that must never wait for the disk.
+
+bool Shard::IsQuick(const ClientRequest& request) const {
+  const auto* read = std::get_if<ReadRequest>(&request.body);
+  // With a session it may make a seal.
+  return read != nullptr && !read->session &&
+         IsInCache(state_->core, read->spec.object);
+}
+
+bool Shard::IsQuick(const Message& message) const {
+  const auto& body = message.body;
+  // The last one of a synced write may have this node fsync, and conflicts make
+  // it write again.
+  if (const auto* ack = std::get_if<Ack>(&body)) {
+    return (!ack->synced || state_->acks.HasRoom()) && ack->conflicts.empty() &&
+           !state_->writes.has_conflicts();
+  }
+  if (const auto* query = std::get_if<ReadQuery>(&body)) {
+    const ShardCore& core = state_->core;
+    // It is read in the partition that the peer names, right or wrong.
+    return core.Owns(message.partition) &&
+           (AgreesByDigest(core, message.partition, *query) ||
+            IsWholeInCache(core.rows,
+                           core.KeyOf(message.partition, query->spec.object)));
+  }
+  const auto* answer = std::get_if<ReadAnswer>(&body);
+  if (answer == nullptr || !answer->same) return false;
+  if (state_->reads.MayEndOnDisk(answer->ticket)) return false;
+  const crdt::ObjectId* object = state_->reads.ObjectOf(answer->ticket);
+  return object == nullptr || IsInCache(state_->core, *object);
+}
+
+bool Shard::EndsQuickly() const {
+  const State& s = *state_;
+  return !s.core.rows.dirty() && !s.core.turn_synced &&
+         s.core.touched.empty() && s.core.to_self.empty() &&
+         !s.follows.HasCallsInLine() && !s.commands.HasWork() &&
+         !s.conditions.HasWork();
+}
+
+Prefetch Shard::PrefetchFor(const ClientRequest& request) {
+  return state_->prefetch.Plan(request);
+}
+
+Prefetch Shard::PrefetchFor(const CommandRequest& request) {
+  return state_->prefetch.Plan(request);
+}
+
+Prefetch Shard::PrefetchFor(const FollowRequest& request) {
+  return state_->prefetch.Plan(request.ask);
+}
+
+Prefetch Shard::PrefetchFor(const Message& message) {
+  return state_->prefetch.Plan(message);
 }
 
 }  // namespace dovetail::replica

@@ -34,7 +34,7 @@
 #include "crdt/dot.h"
 #include "crdt/event_set.h"
 #include "replica/bucket_properties.h"
-#include "replica/features.h"
+#include "replica/cluster_flags.h"
 #include "replica/ids.h"
 #include "replica/measure/node_load.h"
 #include "replica/measure/peer_times.h"
@@ -126,8 +126,7 @@ class Shard {
   // or refused a send: what it lacks is found at the next reconnect.
   // `incarnation` is the actor of the peer's process. The link to an earlier
   // one is closed, and what came by it was handed in before.
-  void HandlePeerUp(NodeId peer, Now now, crdt::ActorId incarnation = {},
-                    FeatureSet knows = {});
+  void HandlePeerUp(NodeId peer, Now now, crdt::ActorId incarnation = {});
   void HandlePeerDown(NodeId peer, Now now);
   // As measured by cluster/round_trip_meter.h.
   void HandleRoundTrip(NodeId peer, absl::Duration time);
@@ -143,9 +142,7 @@ class Shard {
   // The peers that are below their disk reserve, each with the first kind of
   // write that it admits.
   void HandleFullPeers(std::map<NodeId, SpaceUse> peers);
-  // The features that are enabled in the cluster have changed, or whether this
-  // node presumes write times (write_time_filter.h).
-  void HandleFeatures(FeatureSet enabled, bool presumes_write_times = false);
+  void HandleFlags(const ClusterFlags& flags);
   // The node is about to stop, so it passes commands on to other owners, and
   // asks its peers to forward nothing more. Returns whether none of their
   // requests is under way or can still come: then the stop leaves nobody in

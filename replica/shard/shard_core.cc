@@ -3,7 +3,9 @@
 #include <algorithm>
 
 #include "absl/status/status.h"
+#include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
+#include "crdt/hooks.h"
 #include "replica/maybe.h"
 #include "replica/retry_after.h"
 
@@ -26,27 +28,35 @@ void ShardCore::ReceiveStamps(const crdt::Leaf& leaf, Now now) {
   }
 }
 
-absl::Duration ShardCore::RoundTripTo(NodeId node) const {
-  constexpr absl::Duration kUnmeasured = absl::Milliseconds(300);
-  if (const auto measured = peer_times.RoundTrip(node)) return *measured;
-  return IsRemote(node) ? kUnmeasured : absl::ZeroDuration();
+absl::Status ShardCore::RoomToStandIn(PartitionId partition) const {
+  if (IsOwner(partition) || Get(partition).tenure()) return absl::OkStatus();
+  const uint64_t bytes = HintBytes();
+  if (bytes < options.hint_bytes_max &&
+      !DOVETAIL_BUGGIFY("hints: no room to stand in")) {
+    return absl::OkStatus();
+  }
+  DOVETAIL_MARK("hints: no room");
+  return absl::ResourceExhaustedError(absl::StrCat(
+      "this node does not own partition ", Index(partition),
+      " and already stores ", bytes, " bytes of hints; the limit is ",
+      options.hint_bytes_max, " (hint_bytes_max)"));
 }
 
-absl::Duration ShardCore::RoundTripToOwners(PartitionId partition) const {
-  absl::Duration longest;
-  for (const auto owners :
-       {placement.Owners(partition), placement.Before(partition)}) {
-    for (const NodeId owner : owners)
-      longest = std::max(longest, RoundTripTo(owner));
+uint64_t ShardCore::HintBytes() const {
+  uint64_t bytes = 0;
+  for (const auto& partition : partitions) {
+    if (IsOwner(partition->id()) || partition->tenure()) continue;
+    bytes += partition->log().bytes();
   }
-  return longest;
+  return bytes;
 }
 
 bool ShardCore::AnotherHasMoreRoom(NodeId node, PartitionId partition) const {
   const SpaceUse admitted = disk.AdmittedAt(node);
   return admitted != SpaceUse::kNewData &&
          std::ranges::any_of(placement.Owners(partition), [&](NodeId owner) {
-           return IsUp(owner) && IsProbablyWhole(owner, partition) &&
+           return peers.IsUp(owner) &&
+                  quorum.IsProbablyWhole(owner, partition) &&
                   disk.AdmittedAt(owner) < admitted;
          });
 }

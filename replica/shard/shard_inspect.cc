@@ -65,7 +65,8 @@ ShardStats Shard::stats() const {
     }
     stats.held += partition->applied().compact().empty() ? 0 : 1;
     stats.context_intervals += partition->applied().compact().interval_count();
-    const bool complete = state_->core.StandingOf(id) == Standing::kComplete;
+    const bool complete =
+        state_->core.quorum.StandingOf(id) == Standing::kComplete;
     // The next voted ring relies on the record of that.
     const Placement& placement = state_->core.placement;
     const bool recorded =
@@ -104,7 +105,7 @@ NodeLoad Shard::Load() const {
         static_cast<uint64_t>(partition->rows().sums().total().count);
     const PartitionId id = partition->id();
     const bool whole =
-        !core.IsOwner(id) || core.StandingOf(id) == Standing::kComplete;
+        !core.IsOwner(id) || core.quorum.StandingOf(id) == Standing::kComplete;
     load.filling += whole && !partition->repair().progress().filling ? 0 : 1;
   }
   for (const PeerTime& peer : PeerAnswerTimes()) {
@@ -118,7 +119,8 @@ std::vector<Transfer> Shard::Transfers() const {
   const ShardCore& core = state_->core;
   for (const auto& partition : core.partitions) {
     const PartitionId id = partition->id();
-    if (!core.IsOwner(id) || core.StandingOf(id) == Standing::kComplete) {
+    if (!core.IsOwner(id) ||
+        core.quorum.StandingOf(id) == Standing::kComplete) {
       continue;
     }
     Transfer transfer = state_->ranges.ProgressOf(id);
@@ -144,7 +146,7 @@ CopyStates Shard::Copies() const {
   const ShardCore& core = state_->core;
   CopyStates copies(core.placement.partitions(), CopyState::kNone);
   for (const auto& partition : core.partitions) {
-    if (core.StandingOf(partition->id()) == Standing::kPartial ||
+    if (core.quorum.StandingOf(partition->id()) == Standing::kPartial ||
         partition->state().condition() != Condition::kServing ||
         !partition->repair().progress().lost.empty())
       continue;
@@ -177,21 +179,21 @@ void Shard::PauseTransfers(bool paused) { state_->ranges.Pause(paused); }
 std::vector<SyncLag> Shard::SyncLags() const { return state_->sync.Lags(); }
 
 std::vector<PeerTime> Shard::PeerAnswerTimes() const {
-  return state_->core.peer_times.Measures();
+  return state_->core.peers.times().Measures();
 }
 
 uint64_t Shard::ClusterTimeMs(Now now) const {
   const ShardCore& core = state_->core;
   const bool known = std::ranges::any_of(core.partitions, [&](const auto& it) {
     return core.IsOwner(it->id()) &&
-           core.peer_clocks.KnowsMost(core.identity.self,
-                                      core.placement.Owners(it->id()), now);
+           core.peers.clocks().KnowsMost(core.identity.self,
+                                         core.placement.Owners(it->id()), now);
   });
   return known ? MedianClockMs(now) : 0;
 }
 
 uint64_t Shard::MedianClockMs(Now now) const {
-  return state_->core.peer_clocks.Time(now);
+  return state_->core.peers.clocks().Time(now);
 }
 
 int64_t Shard::ClockAheadMs(uint64_t wall_ms) const {
@@ -207,7 +209,7 @@ absl::StatusOr<std::optional<ObjectCopy>> Shard::Inspect(
   if (std::ranges::find(core.partitions, id, &Partition::id) ==
       core.partitions.end())
     return std::nullopt;
-  DOVETAIL_RETURN_IF_ERROR(core.MayAnswer(id));
+  DOVETAIL_RETURN_IF_ERROR(core.quorum.MayAnswer(id));
   Partition& partition = core.Get(id);
   crdt::ReadSpec spec;
   spec.object = asked.object;

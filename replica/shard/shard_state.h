@@ -40,7 +40,6 @@
 #include "replica/shard/shard.h"
 #include "replica/shard/shard_core.h"
 #include "replica/shard/shard_part.h"
-#include "replica/shard/write_time_filter.h"
 
 namespace dovetail::replica {
 
@@ -203,7 +202,6 @@ struct Shard::State {
   CommandRouter commands;
   ConditionalWrites conditions;
   Abridger abridger;
-  WriteTimeFilter write_time_filter{core};
   PrefetchPlanner prefetch{core};
   LogTruncator truncator{core, sync};
   Folder folder{core, sync};

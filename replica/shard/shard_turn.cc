@@ -31,7 +31,7 @@ Output Shard::EndTurn(Now now) {
   // may have ended, or damage have been mended, without changing a row.
   for (PartitionId partition : core.touched) {
     core.Get(partition).FlushTurn();
-    if (core.IsUnlisted(partition)) core.unlisted->Set(partition, true);
+    if (core.quorum.IsUnlisted(partition)) core.unlisted->Set(partition, true);
   }
   if (core.rows.dirty() || core.turn_synced) {
     s.SaveClock();
@@ -64,7 +64,7 @@ Output Shard::EndTurn(Now now) {
   for (auto& line : s.diary.EndTurn()) core.output.notices.push_back(line);
   for (PartitionId partition : core.touched) {
     core.Get(partition).OnTurnEnded();
-    core.Publish(partition, /*committed=*/true);
+    core.quorum.Publish(partition, /*committed=*/true);
   }
   if (core.output.fatal.ok()) s.index_builder.OnTurnEnded();
   core.touched.clear();
@@ -77,7 +77,6 @@ Output Shard::EndTurn(Now now) {
   // They are dear to move, and the next turn with any is mostly like this one.
   if (out.replies.empty()) core.output.replies.swap(out.replies);
   core.output.replies.reserve(out.replies.size());
-  s.write_time_filter.Apply(out.messages);
   s.abridger.Abridge(out.messages);
   return out;
 }
@@ -171,9 +170,9 @@ void Shard::State::FailTurn(const absl::Status& why) {
     DOVETAIL_MARK("turn: failed, and takes back acknowledgements");
     if (core.Get(applied.partition).applied().Covers(applied.events)) {
       // A duplicate: an earlier turn committed it.
-      core.Send(
-          applied.from, applied.partition,
-          Ack{applied.events, false, core.AnswerStamp(), applied.conflicts});
+      core.Send(applied.from, applied.partition,
+                Ack{applied.events, false, core.quorum.AnswerStamp(),
+                    applied.conflicts});
     } else {
       core.Send(applied.from, applied.partition,
                 Refuse{applied.events, failed.of_writes});

@@ -130,18 +130,16 @@ absl::Status MakeDirectories(rocksdb::FileSystem& files,
   return SyncDirectory(files, parent);
 }
 
-std::string FormatLine(Layout layout) {
-  return absl::StrCat(
-      kFormatPrefix, kLayout,
-      layout == Layout::kWithWriteTimes ? " with write times\n" : "\n");
+// Releases before 0.4.0 refuse it. They would take write times for corruption.
+std::string FormatLine() {
+  return absl::StrCat(kFormatPrefix, kLayout, " with write times\n");
 }
 
-absl::StatusOr<Layout> CheckFormat(const std::string& directory,
-                                   absl::string_view format) {
-  for (const Layout layout :
-       {Layout::kWithoutWriteTimes, Layout::kWithWriteTimes}) {
-    if (format == FormatLine(layout)) return layout;
-  }
+absl::Status CheckFormat(const std::string& directory,
+                         absl::string_view format) {
+  if (format == FormatLine() ||
+      format == absl::StrCat(kFormatPrefix, kLayout, "\n"))
+    return absl::OkStatus();
   return absl::FailedPreconditionError(absl::StrCat(
       directory, " has the layout \"", format.substr(0, format.find('\n')),
       "\"; this version of Dovetail supports only layout ", kLayout));
@@ -211,8 +209,8 @@ uint64_t ManifestNumber(absl::string_view name) {
   return is_manifest ? number : 0;
 }
 
-absl::StatusOr<Layout> PrepareDataDirectory(rocksdb::FileSystem& files,
-                                            const std::string& directory) {
+absl::Status PrepareDataDirectory(rocksdb::FileSystem& files,
+                                  const std::string& directory) {
   DOVETAIL_RETURN_IF_ERROR(MakeDirectories(files, directory));
   DOVETAIL_ASSIGN_OR_RETURN(
       const std::optional<std::string> format,
@@ -221,15 +219,14 @@ absl::StatusOr<Layout> PrepareDataDirectory(rocksdb::FileSystem& files,
   const std::string current = absl::StrCat(directory, "/", kRocksCurrentFile);
   DOVETAIL_ASSIGN_OR_RETURN(const bool has_database, Exists(files, current));
   if (format.has_value()) {
-    DOVETAIL_ASSIGN_OR_RETURN(const Layout layout,
-                              CheckFormat(directory, *format));
-    if (has_database) return layout;
+    DOVETAIL_RETURN_IF_ERROR(CheckFormat(directory, *format));
+    if (has_database) return absl::OkStatus();
     // RocksDB refuses this too, but only after it has written an empty
     // manifest, by which the next try would delete all tables
     // (DBImpl::Recover).
     DOVETAIL_ASSIGN_OR_RETURN(const LogNumbers logs,
                               FindLogs(files, directory, 0));
-    if (logs.newest == 0) return layout;
+    if (logs.newest == 0) return absl::OkStatus();
     return absl::DataLossError(
         absl::StrCat(current,
                      " is missing. The database cannot be used: replace this "
@@ -240,13 +237,11 @@ absl::StatusOr<Layout> PrepareDataDirectory(rocksdb::FileSystem& files,
         directory, " holds a database but no ", kFormatFile,
         " file: it is not a Dovetail data directory, or it is incomplete"));
   }
-  DOVETAIL_RETURN_IF_ERROR(
-      WriteFormat(files, directory, Layout::kWithoutWriteTimes));
-  return Layout::kWithoutWriteTimes;
+  return WriteFormat(files, directory);
 }
 
-absl::StatusOr<Layout> CheckDataDirectory(rocksdb::FileSystem& files,
-                                          const std::string& directory) {
+absl::Status CheckDataDirectory(rocksdb::FileSystem& files,
+                                const std::string& directory) {
   DOVETAIL_ASSIGN_OR_RETURN(
       const std::optional<std::string> format,
       ReadFile(files, absl::StrCat(directory, "/", kFormatFile),
@@ -262,8 +257,18 @@ std::shared_ptr<rocksdb::Env> OwnersEnv() {
 }
 
 absl::Status WriteFormat(rocksdb::FileSystem& files,
-                         const std::string& directory, Layout layout) {
-  return ReplaceFile(files, directory, kFormatFile, FormatLine(layout));
+                         const std::string& directory) {
+  return ReplaceFile(files, directory, kFormatFile, FormatLine());
+}
+
+absl::Status UpgradeFormat(rocksdb::FileSystem& files,
+                           const std::string& directory) {
+  DOVETAIL_ASSIGN_OR_RETURN(
+      const std::optional<std::string> format,
+      ReadFile(files, absl::StrCat(directory, "/", kFormatFile),
+               kSmallFileBytesMax));
+  return format == FormatLine() ? absl::OkStatus()
+                                : WriteFormat(files, directory);
 }
 
 absl::StatusOr<Floor> ReadFloor(rocksdb::FileSystem& files,

@@ -35,19 +35,15 @@ namespace dovetail::replica {
 inline constexpr char kFormatFile[] = "FORMAT";
 inline constexpr char kFloorFile[] = "FLOOR";
 
-// Releases before 0.4.0 open only the first. They would take write times for
-// corruption.
-enum class Layout : uint8_t { kWithoutWriteTimes, kWithWriteTimes };
-
 // Makes `directory` one of this layout if it is new or empty, else checks that
 // it is one. Returns FailedPrecondition for another layout and for a database
 // that has no FORMAT, DataLoss for one that has lost its CURRENT.
-absl::StatusOr<Layout> PrepareDataDirectory(rocksdb::FileSystem& files,
-                                            const std::string& directory);
+absl::Status PrepareDataDirectory(rocksdb::FileSystem& files,
+                                  const std::string& directory);
 
 // Checks the same of a directory that there must be, and writes nothing.
-absl::StatusOr<Layout> CheckDataDirectory(rocksdb::FileSystem& files,
-                                          const std::string& directory);
+absl::Status CheckDataDirectory(rocksdb::FileSystem& files,
+                                const std::string& directory);
 
 // The real system. What is made through it nobody but its owner can read:
 // RocksDB would let everybody on the machine.
@@ -55,7 +51,11 @@ std::shared_ptr<rocksdb::Env> OwnersEnv();
 
 // Writes FORMAT into `directory`, which must exist.
 absl::Status WriteFormat(rocksdb::FileSystem& files,
-                         const std::string& directory, Layout layout);
+                         const std::string& directory);
+// Replaces the FORMAT of releases without write times, so that they refuse the
+// directory from now on. Requires: this process has the database's lock.
+absl::Status UpgradeFormat(rocksdb::FileSystem& files,
+                           const std::string& directory);
 
 struct Floor {
   // Of the last batch that a Sync() made safe.

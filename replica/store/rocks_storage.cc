@@ -55,8 +55,6 @@ struct RocksStorage::Impl {
 
   // ResourceExhausted if `batch` puts something and the disk is nearly full.
   absl::Status CheckSpace(const WriteBatch& batch);
-  bool has_write_times() const { return layout == Layout::kWithWriteTimes; }
-  absl::Status AllowWriteTimes();
   // What an earlier write failed with.
   absl::Status failure() const;
   // Returns `status`, and keeps the first one that is not OK as failure().
@@ -98,7 +96,6 @@ struct RocksStorage::Impl {
   // Committed since free space was last looked up.
   std::atomic<uint64_t> bytes_unchecked = kSpaceCheckBytes;
   std::atomic<bool> has_failed = false;
-  std::atomic<Layout> layout = Layout::kWithoutWriteTimes;
   std::atomic<uint64_t> first_log = 0;  // that this process writes
 
   mutable absl::Mutex mutex;
@@ -211,15 +208,6 @@ absl::Status RocksStorage::Impl::CheckSpace(const WriteBatch& batch) {
   if (!puts) return absl::OkStatus();
   DOVETAIL_RETURN_IF_ERROR(space->MeasureAndCheck(batch.space_use()));
   maintenance->reclaimer.NoteWritten(bytes_unchecked.exchange(0));
-  return absl::OkStatus();
-}
-
-absl::Status RocksStorage::Impl::AllowWriteTimes() {
-  const absl::MutexLock lock(&mutex);
-  if (has_write_times()) return absl::OkStatus();
-  DOVETAIL_RETURN_IF_ERROR(
-      WriteFormat(*patient_files, directory, Layout::kWithWriteTimes));
-  layout = Layout::kWithWriteTimes;
   return absl::OkStatus();
 }
 
@@ -347,8 +335,7 @@ RocksStorage::~RocksStorage() = default;
 absl::StatusOr<std::unique_ptr<RocksStorage>> RocksStorage::Open(
     const std::string& directory, const RocksOptions& options) {
   auto impl = std::make_unique<Impl>(options, directory);
-  DOVETAIL_ASSIGN_OR_RETURN(impl->layout,
-                            PrepareDataDirectory(*impl->files, directory));
+  DOVETAIL_RETURN_IF_ERROR(PrepareDataDirectory(*impl->files, directory));
   DOVETAIL_RETURN_IF_ERROR(impl->LoadFloor());
   const rocksdb::Status opened = impl->OpenDatabase(options);
   if (IsLockTaken(opened)) {
@@ -366,14 +353,14 @@ absl::StatusOr<std::unique_ptr<RocksStorage>> RocksStorage::Open(
       ToStartStatus(opened, absl::StrCat("open the database in ", directory)));
   impl->damaged.Watch(*impl->db, impl->families, impl->stand_ins);
   DOVETAIL_RETURN_IF_ERROR(impl->CompareFloor());
+  DOVETAIL_RETURN_IF_ERROR(UpgradeFormat(*impl->files, directory));
   return std::unique_ptr<RocksStorage>(new RocksStorage(std::move(impl)));
 }
 
 absl::StatusOr<std::unique_ptr<RocksStorage>> RocksStorage::OpenForReading(
     const std::string& directory, const RocksOptions& options) {
   auto impl = std::make_unique<Impl>(options, directory);
-  DOVETAIL_ASSIGN_OR_RETURN(impl->layout,
-                            CheckDataDirectory(*impl->files, directory));
+  DOVETAIL_RETURN_IF_ERROR(CheckDataDirectory(*impl->files, directory));
   rocksdb::DBOptions database_options =
       DatabaseOptions(options, *impl->database_env, impl->gap_filter);
   database_options.create_if_missing = false;
@@ -387,8 +374,6 @@ absl::StatusOr<std::unique_ptr<RocksStorage>> RocksStorage::OpenForReading(
   impl->Take(std::move(db), handles);
   return std::unique_ptr<RocksStorage>(new RocksStorage(std::move(impl)));
 }
-
-bool RocksStorage::has_write_times() const { return impl_->has_write_times(); }
 
 bool RocksStorage::lost_synced_writes() const {
   return impl_->lost_synced_writes;
@@ -446,8 +431,6 @@ absl::Status RocksStorage::Commit(const WriteBatch& batch, CommitMode mode) {
   }
   DOVETAIL_RETURN_IF_ERROR(impl_->failure());
   DOVETAIL_RETURN_IF_ERROR(impl_->CheckSpace(batch));
-  if (batch.has_write_times() && !has_write_times())
-    DOVETAIL_RETURN_IF_ERROR(impl_->AllowWriteTimes());
   impl_->maintenance->types.BeforeCommit(batch);
   rocksdb::WriteBatch changes =
       ToRocksBatch(batch, impl_->maintenance->database);
@@ -508,7 +491,7 @@ absl::Status RocksStorage::Checkpoint(const std::string& directory) {
       ToStatus(checkpoint->CreateCheckpoint(target),
                absl::StrCat("write a checkpoint to ", directory)));
   // Last: a copy without it is not complete and does not open.
-  return WriteFormat(files, target, impl_->layout);
+  return WriteFormat(files, target);
 }
 
 std::vector<DamagedTable> RocksStorage::DamagedTables() const {

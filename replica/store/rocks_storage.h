@@ -160,8 +160,6 @@ class RocksStorage final : public Storage {
   // before they are rebuilt from peers. Reported at every start until a Sync(),
   // so record the conclusion before that.
   bool lost_synced_writes() const;
-  // Whether a batch with write times was ever committed here.
-  bool has_write_times() const;
 
   absl::StatusOr<std::optional<std::string>> Get(
       Family family, absl::string_view key) override;

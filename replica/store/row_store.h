@@ -149,7 +149,6 @@ class RowStore {
   // For a user that admits writes by Storage::CheckSpace: its commits may use
   // the reserve.
   void AllowReserve() { other_.set_space_use(SpaceUse::kRemoval); }
-  void NoteWriteTimes() { other_.NoteWriteTimes(); }
   // Commits the turn as one batch. On failure all of it is forgotten.
   absl::Status Commit(CommitMode mode);
   // The same, and this one commit is for that use.

@@ -97,9 +97,6 @@ class WriteBatch {
   // Clear() keeps it.
   void set_space_use(SpaceUse use) { space_use_ = use; }
   SpaceUse space_use() const { return space_use_; }
-  // Releases before 0.4.0 cannot decode it. Clear() keeps that, too.
-  void NoteWriteTimes() { has_write_times_ = true; }
-  bool has_write_times() const { return has_write_times_; }
 
  private:
   static size_t BytesOf(const Entry& entry) {
@@ -109,7 +106,6 @@ class WriteBatch {
   std::vector<Entry> entries_;
   size_t bytes_ = 0;
   SpaceUse space_use_ = SpaceUse::kNewData;
-  bool has_write_times_ = false;
 };
 
 // How far a commit must have got before it returns.

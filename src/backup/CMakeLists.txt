@@ -1,6 +1,6 @@
 # Backups of a node's data. Not part of the client library: it opens databases.
 add_library(dovetail_backup STATIC
-  backup.cc backup_reader.cc backup_set.cc divergence.cc expiry_times.cc manifest.cc
+  backup.cc backup_reader.cc backup_set.cc divergence.cc manifest.cc
   repository.cc restore_plan.cc restore_ttls.cc snapshots.cc source_choice.cc
   timed_objects.cc)
 target_link_libraries(dovetail_backup

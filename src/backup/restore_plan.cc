@@ -15,7 +15,6 @@
 #include "replica/cluster/ring.h"
 #include "replica/origin/fork_id.h"
 #include "replica/origin/undelete_marks.h"
-#include "src/backup/expiry_times.h"
 #include "src/files/files.h"
 
 namespace dovetail::backup {
@@ -83,19 +82,17 @@ std::string WhyNotRestorable(const Source& source,
            "`dovetail backup undelete`, or restore into a new cluster";
   }
   if (redis && !source.settings.bucket_placed_by_hash.empty()) {
-    return absl::StrCat("its bucket ", source.settings.bucket_placed_by_hash,
-                        " was written without `cluster enable-redis`, which "
-                        "places keys differently; restore it into a cluster "
-                        "without Redis, then export and import that bucket");
+    return absl::StrCat(
+        "its bucket ", source.settings.bucket_placed_by_hash,
+        " was written without Redis support, which "
+        "places keys differently; restore it into a cluster "
+        "without `redis_listen`, then export and import that bucket");
   }
-  // Votes concern the ring, which is not restored.
-  for (const std::string& name :
-       config.features.Without({replica::Feature::kVotes}).Names()) {
+  for (const std::string& name : config.features.Names()) {
     if (cluster.provisional || std::ranges::count(cluster.features, name) > 0)
       continue;
-    return absl::StrCat(
-        "the cluster lacks the feature ", name,
-        "; upgrade its nodes and run `dovetail cluster upgrade finish`");
+    return absl::StrCat("the cluster lacks the feature ", name,
+                        "; upgrade all its nodes");
   }
   return "";
 }
@@ -139,11 +136,6 @@ absl::StatusOr<std::vector<Source>> FindSources(
   return sources;
 }
 
-bool CanSuspendExpiry(const net::ClusterView& cluster) {
-  const replica::FeatureSet needed = {replica::Feature::kWriteTimes};
-  return std::ranges::count(cluster.features, needed.Names().front()) > 0;
-}
-
 absl::Status CheckRestorable(const std::vector<Source>& sources,
                              const net::ClusterView& cluster) {
   DOVETAIL_ASSIGN_OR_RETURN(const replica::ClusterConfig config,
@@ -155,17 +147,8 @@ absl::Status CheckRestorable(const std::vector<Source>& sources,
         return one.settings.config.redis;
       });
   for (const Source& source : sources) {
-    std::string why = WhyNotRestorable(source, cluster,
-                                       config.ring->ring().partitions, redis);
-    if (why.empty() && !cluster.provisional && !CanSuspendExpiry(cluster)) {
-      DOVETAIL_ASSIGN_OR_RETURN(const bool has_times, HasExpiryTimes(source));
-      if (has_times) {
-        why =
-            "it has TTLs, and the cluster could delete objects before their "
-            "extensions arrive; upgrade its nodes and run `dovetail cluster "
-            "upgrade finish`";
-      }
-    }
+    const std::string why = WhyNotRestorable(
+        source, cluster, config.ring->ring().partitions, redis);
     if (why.empty()) continue;
     return absl::FailedPreconditionError(
         absl::StrCat("cannot restore ", source.label, ": ", why));

@@ -40,9 +40,6 @@ absl::StatusOr<std::vector<Source>> FindSources(
 // By their names, and by their origins if both have one.
 bool AreOfOneCluster(const Source& a, const Source& b);
 
-// Whether it accepts net::MarkRestore.
-bool CanSuspendExpiry(const net::ClusterView& cluster);
-
 // Errors: FailedPrecondition, with the remedy.
 absl::Status CheckRestorable(const std::vector<Source>& sources,
                              const net::ClusterView& cluster);

@@ -17,9 +17,6 @@ namespace {
 
 using internal::Session;
 
-// Nodes heed Operation.id since 2.
-static_assert(net::wire::OLDEST_PROTOCOL_VERSION >= 2);
-
 // Collects the pages of one node's digests.
 void AskDigests(Session& session, NodeDigests so_far,
                 std::function<void(absl::StatusOr<NodeDigests>)> done) {
@@ -181,12 +178,13 @@ absl::StatusOr<ClusterView> Client::Cluster() {
 }
 
 absl::StatusOr<PlanView> Client::Administer(const ClusterAdmin& admin) {
-  const bool may_vote = std::holds_alternative<net::CommitPlan>(admin) ||
+  const bool may_wait = std::holds_alternative<net::CommitPlan>(admin) ||
                         std::holds_alternative<net::EnableVotes>(admin) ||
-                        std::holds_alternative<replica::SetAutopilot>(admin);
+                        std::holds_alternative<net::EnableRedis>(admin) ||
+                        std::holds_alternative<net::FinishUpgrade>(admin);
   return impl_->AwaitAdmin(
       &Session::Admin, admin, !std::holds_alternative<net::ShowPlan>(admin),
-      may_vote ? replica::kVoteTimeout : absl::ZeroDuration());
+      may_wait ? replica::kVoteTimeout : absl::ZeroDuration());
 }
 
 absl::StatusOr<BucketPage> Client::Buckets(const BucketRequest& request) {

@@ -152,8 +152,8 @@ class Client {
   // as they change (src/client/watch.h). Without a `cursor` it first names all
   // that are there. The watch has a connection and a thread of its own, on
   // which `changed` runs and may use the client; it may outlive the client.
-  // Errors: as of Connect(); InvalidArgument (a cursor of other keys, or a node
-  // of an earlier release); PermissionDenied (it takes `read` and `list`).
+  // Errors: as of Connect(); InvalidArgument (a cursor of other keys);
+  // PermissionDenied (it takes `read` and `list`).
   absl::StatusOr<std::unique_ptr<Watcher>> Watch(
       absl::string_view bucket, absl::string_view prefix,
       absl::string_view cursor, std::function<void(const Changes&)> changed);
@@ -195,14 +195,13 @@ class Client {
   absl::StatusOr<BucketPage> Buckets(const BucketRequest& request);
   // Shows or changes who may do what (dovetail grant); returns all rules. Only
   // for admins. Errors: PermissionDenied, InvalidArgument, ResourceExhausted
-  // (too many rules), FailedPrecondition (a node of an earlier release).
+  // (too many rules).
   absl::StatusOr<RightsRules> Rights(const RightsRequest& request);
   // Has that node copy its data to the folder `name` of its backup_dir. Errors:
   // InvalidArgument (the name), FailedPrecondition (there is one by that name,
   // or one is being made), ResourceExhausted (its disk is full).
   absl::StatusOr<BackupMade> MakeBackup(const std::string& name);
-  // Works on that node's storage; see net/maintenance.h. Needs release 0.3.0
-  // there.
+  // Works on that node's storage; see net/maintenance.h.
   absl::StatusOr<net::MaintenanceReply> Maintain(
       const net::MaintenanceRequest& request);
   // Who that node is. Unlike Status(), it needs no permission.

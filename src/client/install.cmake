@@ -2,28 +2,8 @@
 # archives and the package file of CMake. All of it is the component `client`.
 include(CMakePackageConfigHelpers)
 
-# A released header that has moved leaves a forwarding header at its old path.
-set(forwarding ${CMAKE_CURRENT_BINARY_DIR}/forwarding)
-file(STRINGS released_headers.txt released REGEX "^[^#]")
-set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS
-             released_headers.txt)
-set(open src/client/document.h)
-foreach(line IN LISTS released)
-  string(REGEX MATCH "^[^ ]+" old ${line})
-  string(REGEX MATCH "[^ ]+$" present ${line})
-  list(APPEND open ${present})
-  if(NOT old STREQUAL present)
-    file(CONFIGURE OUTPUT ${forwarding}/${old}
-         CONTENT "// This header has moved.\n#include \"${present}\"\n")
-  endif()
-endforeach()
-target_include_directories(dovetail_crdt INTERFACE
-                           $<BUILD_INTERFACE:${forwarding}>)
-install(DIRECTORY ${forwarding}/
-        DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/dovetail COMPONENT client)
-
-# Every header of ours that those lead to.
-list(REMOVE_DUPLICATES open)
+# Every header of ours that the public ones lead to.
+set(open src/client/client.h src/client/document.h src/edge/edge.h)
 set(headers "")
 while(open)
   list(POP_FRONT open header)

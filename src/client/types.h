@@ -210,16 +210,6 @@ struct Listing {
   std::vector<Reading<View>> values = {};  // of those, if asked for
   Held held = Held::kWhole;
   std::vector<UnreadableObject> unreadable = {};  // not among `objects`
-
-  // See std::tuple_size below.
-  template <size_t kIndex>
-  auto& get() {
-    return std::get<kIndex>(std::tie(objects, more, values, held));
-  }
-  template <size_t kIndex>
-  auto& get() const {
-    return std::get<kIndex>(std::tie(objects, more, values, held));
-  }
 };
 
 // --- The form below the typed handles ---------------------------------------
@@ -235,14 +225,5 @@ using Result = net::ClientResult;
 using CallOptions = replica::RequestOptions;
 
 }  // namespace dovetail
-
-// Structured bindings take the four members that release 0.3.0 had.
-template <>
-struct std::tuple_size<dovetail::Listing> : std::integral_constant<size_t, 4> {
-};
-template <size_t kIndex>
-struct std::tuple_element<kIndex, dovetail::Listing>
-    : std::remove_reference<
-          decltype(std::declval<dovetail::Listing&>().get<kIndex>())> {};
 
 #endif  // DOVETAIL_SRC_CLIENT_TYPES_H_

@@ -151,13 +151,12 @@ constexpr Problem kLagging{
 constexpr Problem kBootstrapping{
     kHealthy, "transfers", "Receiving data",
     "To follow the progress:", "dovetail cluster transfers"};
-constexpr Problem kUncounted{
-    kDegraded, "under_replicated", "Incomplete replicas",
-    "The node runs an earlier release, which does not say which. Do not "
-    "restart other nodes until this has passed."};
-constexpr Problem kNoReport{
-    kHealthy, "no_report", "No health report",
-    "It has just connected, or a node runs an earlier release."};
+constexpr Problem kRedisBlocked{
+    kCritical, "redis_blocked", "The Redis port rejects all commands",
+    "The node tries again by itself. To move the objects aside:",
+    "dovetail export BUCKET"};
+constexpr Problem kNoReport{kHealthy, "no_report", "No health report",
+                            "It has just connected."};
 constexpr Problem kOut{kHealthy, "out", "Taken out as dead",
                        "Reset counters are not garbage-collected meanwhile. If "
                        "it is gone for good:",
@@ -247,6 +246,8 @@ class Assessment {
       CheckDisk(member.name, *member.health);
       CheckService(member, *member.health);
       if (member.health->safety) CheckPeers(member, *member.health->safety);
+      if (!member.health->redis_fault.empty())
+        Note(kRedisBlocked, member.name, member.health->redis_fault);
       if (member.health->token_keys)
         CheckTokenKeys(member.name, *member.health->token_keys);
     }
@@ -429,8 +430,6 @@ class Assessment {
       Note(kLagging, node,
            "by " + DurationText(absl::Milliseconds(lags_[member.id])));
     }
-    if (!report.safety && member.load && member.load->filling > 0)
-      Note(kUncounted, node, Counted(member.load->filling, "partition"));
     if (member.slow_for.size() > 1) Note(kSlowNode, node, "");
     if (!HasUntrustedPeers(member)) CheckLinks(node, report);
   }
@@ -500,9 +499,7 @@ const char* WhyUnreliable(const Survey& cluster, const ClusterMember& member,
     return "is still receiving data";
   if (member.health && member.health->disk_full()) return "has a full disk";
   if (lags.contains(member.id)) return "is catching up";
-  if (net::IsReportPending(member, cluster.config))
-    return "has not reported its health yet";
-  if (!member.health) return nullptr;  // an earlier release
+  if (!member.health) return "has not reported its health yet";
   const HealthReport& report = *member.health;
   if (report.uptime_ms < 2 * net::kLagReportedMs) return "has just started";
   for (const NodeId id : report.unreachable) {

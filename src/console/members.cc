@@ -89,11 +89,7 @@ absl::StatusOr<std::unique_ptr<Client>> ConnectToMember(
 absl::StatusOr<net::MaintenanceReply> MemberClient::Maintain(
     const net::MaintenanceRequest& request) const {
   DOVETAIL_RETURN_IF_ERROR(client.status());
-  auto reply = (*client)->Maintain(request);
-  if (absl::IsInvalidArgument(reply.status()) &&
-      !(member.health && member.health->safety))
-    return absl::FailedPreconditionError("it runs a release before 0.3.0");
-  return reply;
+  return (*client)->Maintain(request);
 }
 
 std::vector<MemberClient> ConnectToAll(const ClusterView& view,

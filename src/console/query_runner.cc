@@ -131,10 +131,8 @@ struct MergedEdge : net::EdgeContact {
 };
 
 // `rows` has one for each of `buckets`.
-absl::Status AddSchemas(Client& client, const ClusterView& view,
-                        const std::vector<std::string>& buckets, Json& rows) {
-  if (std::ranges::count(view.features, "schemas") == 0)
-    return absl::OkStatus();
+absl::Status AddSchemas(Client& client, const std::vector<std::string>& buckets,
+                        Json& rows) {
   DOVETAIL_ASSIGN_OR_RETURN(const BucketPage page,
                             client.Buckets(replica::SchemaRequest()));
   for (const replica::SchemaDefinition& schema : page.schemas) {
@@ -238,7 +236,7 @@ QueryRunner::Answer QueryRunner::Run(Client& client, const ListBuckets& query) {
     if (quota > 0) rows.back()["quota_bytes"] = quota;
     ask.buckets.push_back(name);
   }
-  DOVETAIL_RETURN_IF_ERROR(AddSchemas(client, view, ask.buckets, rows));
+  DOVETAIL_RETURN_IF_ERROR(AddSchemas(client, ask.buckets, rows));
   DOVETAIL_ASSIGN_OR_RETURN(const bool measuring, AddSizes(view, ask, rows));
   return Json{{"rows", rows},
               {"measuring", measuring},

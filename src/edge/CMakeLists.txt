@@ -17,8 +17,6 @@ add_library(dovetail::edge ALIAS dovetail_edge)
 # For find_package(dovetail COMPONENTS edge), beside the component `client`.
 install(FILES include/dovetail/edge.h c/dovetail_edge.h
         DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/dovetail COMPONENT edge)
-install(FILES edge.h
-        DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/dovetail/src/edge COMPONENT edge)
 set_target_properties(dovetail_edge PROPERTIES EXPORT_NAME edge)
 install(TARGETS dovetail_edge dovetail_files dovetail_replica
                 dovetail_replica_edge dovetail_replica_rocks

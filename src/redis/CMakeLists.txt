@@ -65,21 +65,20 @@ add_library(dovetail_redis STATIC
   own_commands.cc
   peer_queries.cc
   pipeline.cc
-  pipeline_transaction.cc
   preflight.cc
   session.cc
   split.cc
-  multistep/blocking_errands.cc
-  multistep/channel_errands.cc
-  multistep/errands.cc
-  multistep/hll_errands.cc
-  multistep/move_errands.cc
+  multistep/blocking_commands.cc
+  multistep/channel_commands.cc
+  multistep/multi_step_command.cc
+  multistep/hll_commands.cc
+  multistep/move_commands.cc
   multistep/parcel_sweep.cc
-  multistep/scan_errands.cc
-  multistep/set_errands.cc
-  multistep/sorted_set_errands.cc
+  multistep/scan_commands.cc
+  multistep/set_commands.cc
+  multistep/sorted_set_commands.cc
   multistep/store_result.cc
-  multistep/wait_errand.cc
+  multistep/wait_commands.cc
   state/channels.cc
   state/cursors.cc
   state/passwords.cc

@@ -75,7 +75,7 @@ class Backend {
   virtual ~Backend() = default;
 
   // As net::CommandPort.
-  virtual replica::FeatureSet features() const = 0;
+  virtual absl::Status CheckEnabled() const = 0;
   // Whether commands that fail with a home are sent again
   // (commands/receipts.h).
   virtual bool KeepsReceipts() const = 0;

@@ -7,7 +7,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "src/redis/commands/call.h"
-#include "src/redis/multistep/errands.h"
+#include "src/redis/multistep/multi_step_command.h"
 #include "src/redis/own_commands.h"
 
 namespace dovetail::redis {
@@ -28,7 +28,7 @@ Descriptions DescribeAll() {
         row->arity, row->keys,
         row->effect == Effect::kReads ? "readonly" : "write"};
   }
-  for (const ErrandRow* row : AllErrands()) {
+  for (const MultiStepRow* row : AllMultiStepRows()) {
     all.emplace(row->name, Described{row->arity, row->keys});
   }
   for (const OwnRow& row : OwnCommands()) {

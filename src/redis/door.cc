@@ -156,10 +156,8 @@ class Door::Impl::Connection final
   size_t bytes() const { return abandoned_ ? 0 : bytes_; }
 
  private:
-  replica::FeatureSet features() const override { return port().features(); }
-  bool KeepsReceipts() const override {
-    return door_.options_.receipts && features().Has(replica::Feature::kLists);
-  }
+  absl::Status CheckEnabled() const override { return port().CheckEnabled(); }
+  bool KeepsReceipts() const override { return door_.options_.receipts; }
   replica::PartitionId PartitionOf(absl::string_view key) const override {
     return port().PartitionOf(key);
   }

@@ -30,9 +30,7 @@ bool PeerQueries::Ask(const std::vector<std::string>& query,
   const replica::Cluster& cluster = node_.cluster().cluster();
   for (const replica::MemberRecord& peer : cluster.KnownPeers()) {
     const replica::NodeId node = peer.id;
-    if (!cluster.IsReachable(node) ||
-        !node_.peers().knows(node).Has(replica::Feature::kRedisQueries))
-      continue;
+    if (!cluster.IsReachable(node)) continue;
     asked.awaited.insert(node);
     node_.peers().Send(node, frame);
   }

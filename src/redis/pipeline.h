@@ -150,7 +150,7 @@ class Pipeline {
     std::vector<Pieces> inner_guards;  // of the first part
   };
 
-  // In pipeline_transaction.cc.
+  // Transactions.
   std::vector<Unit> PartsOf(std::vector<Step> steps);
   void QueueParts(std::vector<Unit> parts, const std::shared_ptr<Slot>& head);
   // Units for them, which share a slot. `next` runs if all say "unchanged".

@@ -10,7 +10,7 @@
 #include "src/redis/commands/call.h"
 #include "src/redis/commands/lua_sandbox.h"
 #include "src/redis/commands/watch_commands.h"
-#include "src/redis/multistep/channel_errands.h"
+#include "src/redis/multistep/channel_commands.h"
 
 namespace dovetail::redis {
 namespace {
@@ -65,14 +65,14 @@ void Session::ReturnParser(RespParser fed) {
 }
 
 bool Session::wants_bytes() const {
-  const bool blocked = errand_ && errand_->waits();
+  const bool blocked = multi_step_ && multi_step_->waits();
   return !input_ended_ && !quits_ &&
          (starved_ || (blocked && parser_.unread() < kBehindBlockedBytesMax));
 }
 
 bool Session::over() const {
   return (quits_ || (input_ended_ && starved_)) && pipeline_.empty() &&
-         !errand_;
+         !multi_step_;
 }
 
 void Session::Abandon() {
@@ -80,29 +80,29 @@ void Session::Abandon() {
   std::exchange(parser_, {});  // unlike an assignment, this frees its buffer
   lent_bytes_ = 0;
   transaction_.reset();
-  if (std::exchange(to_start_, nullptr) != nullptr) errand_.reset();
+  if (std::exchange(to_start_, nullptr) != nullptr) multi_step_.reset();
   subscriber_.reset();
 }
 
 bool Session::has_unfinished_writes() const {
-  if (!errand_) return pipeline_.has_writes();
+  if (!multi_step_) return pipeline_.has_writes();
   // What is popped for a client that has gone would be lost.
-  const std::string& name = errand_->words().front();
+  const std::string& name = multi_step_->words().front();
   return !absl::StrContains(name, "pop") || name.ends_with("push");
 }
 
 void Session::Close() {
   pipeline_.Close();
-  errand_.reset();
+  multi_step_.reset();
   subscriber_.reset();
 }
 
 std::string Session::Describe() const {
   const size_t subscriptions = subscriber_ ? subscriber_->size() : 0;
-  const char* const flag = errand_ && errand_->waits() ? "b"
-                           : transaction_              ? "x"
-                           : subscriptions > 0         ? "P"
-                                                       : "N";
+  const char* const flag = multi_step_ && multi_step_->waits() ? "b"
+                           : transaction_                      ? "x"
+                           : subscriptions > 0                 ? "P"
+                                                               : "N";
   return absl::StrCat(
       "name=", choices_.name, " flags=", flag, " db=", choices_.database,
       " sub=", subscriptions,
@@ -111,8 +111,8 @@ std::string Session::Describe() const {
 }
 
 bool Session::Unblock(bool with_error) {
-  if (!errand_ || errand_->answer()) return false;
-  const std::string& name = errand_->words().front();
+  if (!multi_step_ || multi_step_->answer()) return false;
+  const std::string& name = multi_step_->words().front();
   if (name.front() != 'b' && name != "wait") return false;
   unblocked_ = with_error;
   backend_.Wake();
@@ -128,7 +128,7 @@ size_t Session::bytes() const {
   return parser_.bytes() + lent_bytes_ + pipeline_.bytes() + watched_.bytes +
          (transaction_ ? transaction_->bytes : 0) +
          (subscriber_ ? subscriber_->bytes() : 0) +
-         (errand_ ? errand_->bytes() : 0);
+         (multi_step_ ? multi_step_->bytes() : 0);
 }
 
 void Session::Work(std::string& out, size_t sending) {
@@ -138,7 +138,7 @@ void Session::Work(std::string& out, size_t sending) {
   for (bool again = true; again;) {
     pipeline_.TakeAnswers(out);
     bool full = false;
-    while (GoOnWithErrand(out) && !quits_ && !starved_ && !yields_ &&
+    while (GoOnWithMultiStep(out) && !quits_ && !starved_ && !yields_ &&
            !(full = pipeline_.IsFull(sending + out.size()))) {
       HandleNext();
       yields_ = yields_ || (!starved_ && backend_.IsSpent());
@@ -176,31 +176,31 @@ void Session::SendMessages(std::string& out, size_t sending) {
   quits_ = true;
 }
 
-bool Session::GoOnWithErrand(std::string& out) {
-  if (!errand_) return true;
+bool Session::GoOnWithMultiStep(std::string& out) {
+  if (!multi_step_) return true;
   if (to_start_ != nullptr) pipeline_.TakeAnswers(out);
   if (to_start_ != nullptr && pipeline_.empty()) {
     const absl::Status started =
-        std::exchange(to_start_, nullptr)->start(*errand_);
-    if (!started.ok()) errand_->Fail(started);
+        std::exchange(to_start_, nullptr)->start(*multi_step_);
+    if (!started.ok()) multi_step_->Fail(started);
   }
-  if (unblocked_ && errand_->is_idle()) {
-    errand_->Interrupt();
+  if (unblocked_ && multi_step_->is_idle()) {
+    multi_step_->Interrupt();
     if (*unblocked_) {
-      errand_->End(Error("UNBLOCKED client unblocked via CLIENT UNBLOCK"));
+      multi_step_->End(Error("UNBLOCKED client unblocked via CLIENT UNBLOCK"));
     }
   }
-  if (input_ended_) errand_->NoteClientLeaves();
-  if (input_ended_ && errand_->is_idle()) {
-    errand_->Interrupt();
-    if (stops_) errand_->End(Error(kStopping));
+  if (input_ended_) multi_step_->NoteClientLeaves();
+  if (input_ended_ && multi_step_->is_idle()) {
+    multi_step_->Interrupt();
+    if (stops_) multi_step_->End(Error(kStopping));
     quits_ = true;  // what is behind it was to come after an element
   }
-  if (!errand_->answer()) return false;
-  pipeline_.Add(*std::move(errand_->answer()));
-  if (!errand_->waits())
-    pipeline_.ServeBlockedFirst(errand_->bucket(), errand_->words());
-  errand_.reset();
+  if (!multi_step_->answer()) return false;
+  pipeline_.Add(*std::move(multi_step_->answer()));
+  if (!multi_step_->waits())
+    pipeline_.ServeBlockedFirst(multi_step_->bucket(), multi_step_->words());
+  multi_step_.reset();
   unblocked_.reset();
   return true;
 }
@@ -401,13 +401,13 @@ absl::StatusOr<std::optional<Step>> Session::Prepare(
   if (std::optional<std::string> help = HelpFor(words)) return *std::move(help);
   const CommandRow* const row =
       absl::StartsWith(name, kOwnPrefix) ? nullptr : FindCommand(name);
-  const ErrandRow* const errand = FindErrand(name);
-  if (row != nullptr || errand != nullptr)
-    return PrepareOnKeys(row, errand, std::move(words));
+  const MultiStepRow* const multi = FindMultiStepRow(name);
+  if (row != nullptr || multi != nullptr)
+    return PrepareOnKeys(row, multi, std::move(words));
   if (name == "unwatch") return kOk;
   if (name == "publish") {
     if (words.size() != 3) return WrongArity(name);
-    DOVETAIL_RETURN_IF_ERROR(CheckOpen(backend_, {replica::Feature::kLists}));
+    DOVETAIL_RETURN_IF_ERROR(CheckOpen(backend_));
     return Publishing(std::move(words), backend_);
   }
   const OwnRow* const own = FindOwnCommand(name);
@@ -427,36 +427,33 @@ absl::StatusOr<std::optional<Step>> Session::Prepare(
 }
 
 absl::StatusOr<std::optional<Step>> Session::PrepareOnKeys(
-    const CommandRow* row, const ErrandRow* errand, Words words) {
-  if (!FitsArity(row != nullptr ? row->arity : errand->arity, words.size())) {
+    const CommandRow* row, const MultiStepRow* multi, Words words) {
+  if (!FitsArity(row != nullptr ? row->arity : multi->arity, words.size())) {
     return WrongArity(words.front());
   }
-  // Until all nodes support the row, an errand may do without it.
-  if (row != nullptr &&
-      (errand == nullptr || CheckOpen(backend_, row->needs).ok())) {
-    DOVETAIL_RETURN_IF_ERROR(CheckOpen(backend_, row->needs));
+  DOVETAIL_RETURN_IF_ERROR(CheckOpen(backend_));
+  if (row != nullptr) {
     // Redis finds a key without its value, and a wrong count of keys, only when
     // it runs the command.
     if (!FitsArity(*row, words.size()))
       return AnswerOf(WrongArity(words.front()));
     if (row->keys.count_at > 0 && Commands().KeysOf(words).empty())
       return AnswerWithoutKeys(*row, words);
-    if (errand == nullptr || transaction_ ||
-        (errand->only_apart && !AreApart(Commands().KeysOf(words), backend_))) {
+    if (multi == nullptr || transaction_ ||
+        (multi->only_apart && !AreApart(Commands().KeysOf(words), backend_))) {
       return Split(*row, std::move(words),
                    replica::RedisBucket(choices_.database), choices_.protocol,
                    backend_);
     }
   }
-  DOVETAIL_RETURN_IF_ERROR(CheckOpen(backend_, errand->needs));
   if (transaction_) return NotInTransactions();
   if (!subscriber_) {
     subscriber_.emplace(backend_.channels(), backend_.commons().identity,
                         [this] { backend_.Wake(); });
   }
-  errand_.emplace(std::move(words), choices_, watched_, *subscriber_, pipeline_,
-                  backend_);
-  to_start_ = errand;
+  multi_step_.emplace(std::move(words), choices_, watched_, *subscriber_,
+                      pipeline_, backend_);
+  to_start_ = multi;
   return std::nullopt;
 }
 

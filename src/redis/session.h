@@ -14,7 +14,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
 #include "src/redis/backend.h"
-#include "src/redis/multistep/errands.h"
+#include "src/redis/multistep/multi_step_command.h"
 #include "src/redis/own_commands.h"
 #include "src/redis/pipeline.h"
 #include "src/redis/preflight.h"
@@ -90,11 +90,11 @@ class Session {
   // Before it has given its password.
   void HandleOfStranger(const Words& words);
   // Errors of these: why it cannot be run at all. nullopt: it has become
-  // `errand_`.
+  // `multi_step_`.
   absl::StatusOr<std::optional<Step>> Prepare(Words words,
                                               const std::string& as_sent);
   absl::StatusOr<std::optional<Step>> PrepareOnKeys(const CommandRow* row,
-                                                    const ErrandRow* errand,
+                                                    const MultiStepRow* multi,
                                                     Words words);
   // Makes an EVALSHA an EVAL. false: the script is not known.
   bool FindScript(Words& words);
@@ -102,7 +102,7 @@ class Session {
   void Refuse(std::string error);
   void Refuse(const absl::Status& why);
   // Whether the commands behind it may go on.
-  bool GoOnWithErrand(std::string& out);
+  bool GoOnWithMultiStep(std::string& out);
   void SendMessages(std::string& out, size_t sending);
 
   Backend& backend_;
@@ -111,11 +111,13 @@ class Session {
   Pipeline pipeline_;
   Choices choices_;
   Watched watched_;
-  std::optional<Subscriber> subscriber_;  // from its first errand on
+  std::optional<Subscriber>
+      subscriber_;  // from its first multi-step command on
   std::optional<Transaction> transaction_;
-  std::optional<Errand> errand_;
-  const ErrandRow* to_start_ = nullptr;  // once all before it are answered
-  // CLIENT UNBLOCK has come for the errand; true: it is to get an error.
+  std::optional<MultiStepCommand> multi_step_;
+  const MultiStepRow* to_start_ = nullptr;  // once all before it are answered
+  // CLIENT UNBLOCK has come for the multi-step command; true: it is to get an
+  // error.
   std::optional<bool> unblocked_;
   bool starved_ = true;
   bool yields_ = false;  // to other connections, before its next command

@@ -51,7 +51,6 @@ absl::StatusOr<Pieces> Split(const CommandRow& row, Words words,
                              const std::string& bucket, Protocol protocol,
                              Backend& backend) {
   if (std::ranges::any_of(words, replica::IsParcel) &&
-      backend.features().Has(replica::Feature::kHll) &&
       std::ranges::any_of(Commands().KeysOf(words), replica::IsParcel)) {
     return Refusal(absl::StrCat("ERR keys that begin with ",
                                 replica::kParcelPrefix,
@@ -73,17 +72,13 @@ absl::StatusOr<Pieces> Split(const CommandRow& row, Words words,
   return pieces;
 }
 
-absl::Status CheckOpen(const Backend& backend, replica::FeatureSet needed) {
-  const replica::FeatureSet enabled = backend.features();
-  if (!enabled.Has(replica::Feature::kRedis)) {
-    return Refusal(
-        "ERR this cluster is not open for Redis clients; to enable them, run: "
-        "dovetail cluster enable-redis");
-  }
-  if (needed.Without(enabled).empty()) return absl::OkStatus();
+absl::Status CheckOpen(const Backend& backend) {
+  const absl::Status enabled = backend.CheckEnabled();
+  if (enabled.ok()) return enabled;
+  // Client libraries retry after LOADING.
   return Refusal(
-      "ERR this command is not enabled yet; upgrade all nodes, then run: "
-      "dovetail cluster upgrade finish");
+      absl::StrCat(absl::IsUnavailable(enabled) ? "LOADING" : "ERR",
+                   " Redis support is not enabled yet: ", enabled.message()));
 }
 
 bool AreApart(const std::vector<absl::string_view>& keys,

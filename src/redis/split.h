@@ -31,8 +31,8 @@ absl::StatusOr<Pieces> Split(const CommandRow& row, Words words,
                              const std::string& bucket, Protocol protocol,
                              Backend& backend);
 
-// Errors: a Refusal that says how to enable Redis support, or `needed`.
-absl::Status CheckOpen(const Backend& backend, replica::FeatureSet needed);
+// Errors: a Refusal that says why Redis support is not enabled yet.
+absl::Status CheckOpen(const Backend& backend);
 
 // Whether they lie in more than one partition.
 bool AreApart(const std::vector<absl::string_view>& keys,

@@ -3,6 +3,7 @@
 // Exit status: 0 a clean stop (SIGTERM, SIGINT) · 1 it could not start or go on
 // (disk, addresses) · 2 the configuration is wrong. Logs go to standard error,
 // and nothing but --help and --version to standard output.
+#include <openssl/crypto.h>
 #include <spdlog/spdlog.h>
 #include <sys/random.h>
 #include <unistd.h>
@@ -148,6 +149,7 @@ absl::StatusOr<net::Node::Config> NodeConfig(const Config& config,
   out.peer_address = ToString(advertised.peer);
   if (advertised.redis_cluster)
     out.redis_address = ToString(*advertised.redis_cluster);
+  out.has_redis_port = config.redis_endpoint.has_value();
   out.metrics.request_bytes_max = console::kRequestBytesMax;
   out.version = kVersion;
   out.actor = actor;
@@ -317,7 +319,7 @@ struct Belonging {
   ClusterState state;
   replica::Announcements announced;
   bool check_join = false;
-  bool expiry_suspended = false;  // for the backup that it restores
+  bool is_new = false;  // the directory had no CLUSTER file
   std::optional<Adoption> adoption = std::nullopt;  // why it has stopped
   // It only listens for former peers (adoption.h).
   bool awaits_peers = false;
@@ -418,7 +420,7 @@ int Serve(const Config& config, Belonging& belonging,
   ports = {};
   const int exit = Stop(config, *node);
   if (!restored) return exit;
-  const absl::Status done = FinishRestore(config, belonging.expiry_suspended);
+  const absl::Status done = FinishRestore(config);
   return done.ok() ? exit : Fail(kExitFailed, done.message());
 }
 
@@ -430,6 +432,10 @@ absl::Status CheckBelonging(const Config& config, replica::Storage& storage,
     DOVETAIL_RETURN_IF_ERROR(BindOrigin(storage, state.config));
     DOVETAIL_RETURN_IF_ERROR(MarkOriginOfCopy(config, state.config));
   }
+  // A database that has been used belongs to a cluster that exists.
+  if (std::exchange(belonging.is_new, false) &&
+      (state.config.origin || !HoldsNothing(storage).value_or(false)))
+    belonging.announced = FirstAnnouncements(config, /*founder=*/false);
   const auto own = belonging.announced.Of(state.self.id);
   const bool founder = own && own->founder;
   const uint32_t goal =
@@ -458,15 +464,6 @@ absl::Status CheckBelonging(const Config& config, replica::Storage& storage,
   return absl::OkStatus();
 }
 
-void NoteUndatedData(replica::RocksStorage& storage, Belonging& belonging) {
-  const replica::NodeId self = belonging.state.self.id;
-  auto own = belonging.announced.Of(self);
-  if (!own || !own->founder) return;
-  own->has_undated_data =
-      !storage.has_write_times() && !HoldsNothing(storage).value_or(true);
-  belonging.announced.Record(self, *own);
-}
-
 int Run(const Config& config, Belonging belonging,
         const Credentials& credentials, LogOutput& log) {
   const DescriptorShares shares = ShareOutDescriptors(config);
@@ -486,7 +483,6 @@ int Run(const Config& config, Belonging belonging,
     if (status.ok()) status = SaveClusterState(config.data_dir, state);
     if (!status.ok()) return Fail(kExitFailed, status.message());
     if (!belonging.adoption) {
-      NoteUndatedData(**storage, belonging);
       belonging.awaits_peers = !std::exchange(has_waited, true) &&
                                MayHaveFormerPeers(config, state) &&
                                HoldsNothing(**storage).value_or(false);
@@ -562,14 +558,14 @@ int Main(int argc, char** argv) {
   if (!closed.ok()) spdlog::warn("{}", std::string(closed.message()));
   const absl::Status copied = CopyBackup(*config);
   if (!copied.ok()) return Fail(kExitFailed, copied.message());
-  const absl::StatusOr<bool> suspended = SuspendExpiry(*config);
-  if (!suspended.ok()) return Fail(kExitFailed, suspended.status().message());
+  const absl::Status suspended = SuspendExpiry(*config);
+  if (!suspended.ok()) return Fail(kExitFailed, suspended.message());
   const auto read_plain = [&line]() -> absl::StatusOr<net::PlainFrom> {
     DOVETAIL_ASSIGN_OR_RETURN(const Config now, ReadSettings(*line));
     return now.plain;
   };
   const bool check_join = known.state && !config->join.empty();
-  return Run(*config, {*std::move(state), *announced, check_join, *suspended},
+  return Run(*config, {*std::move(state), *announced, check_join, !known.state},
              {trust, read_plain}, *log);
 }
 
@@ -577,6 +573,8 @@ int Main(int argc, char** argv) {
 }  // namespace dovetail::server
 
 int main(int argc, char** argv) {
+  // A thread that fetches token keys may still use OpenSSL during the exit.
+  OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, nullptr);
   dovetail::server::OpenStandardStreams();
   dovetail::server::IgnoreSignals();
   dovetail::server::KeepFilesPrivate();

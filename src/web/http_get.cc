@@ -1,139 +1,88 @@
 #include "src/web/http_get.h"
 
-#include <openssl/x509.h>
+#include <curl/curl.h>
+#include <openssl/ssl.h>
 
-#include <algorithm>
-#include <array>
-#include <boost/beast/http/error.hpp>
-#include <boost/beast/http/parser.hpp>
-#include <boost/beast/http/string_body.hpp>
-#include <cstdlib>
-#include <filesystem>
 #include <memory>
 #include <utility>
-#include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_split.h"
-#include "net/io/channel.h"
 #include "net/io/repeated_log.h"
 
 namespace dovetail::web {
 namespace {
 
-namespace asio = boost::asio;
-namespace http = boost::beast::http;
-using boost::system::error_code;
-using OnBody = std::function<void(absl::StatusOr<std::string>)>;
+constexpr long kTimeoutSeconds = 10;
 
-// For connecting, and again for the response.
-constexpr absl::Duration kHttpTimeout = absl::Seconds(5);
-constexpr uint32_t kResponseHeaderBytesMax = 64 << 10;
-
-// Its timeout owns it.
-class HttpExchange : public std::enable_shared_from_this<HttpExchange> {
- public:
-  HttpExchange(net::Channel channel, const net::Endpoint& url,
-               size_t body_bytes_max, OnBody done)
-      : channel_(std::move(channel)),
-        request_(absl::StrCat(
-            "GET ", url.path, " HTTP/1.1\r\nHost: ", AuthorityOf(url),
-            "\r\nUser-Agent: dovetaild\r\nAccept: application/json\r\n"
-            "Connection: close\r\n\r\n")),
-        done_(std::move(done)) {
-    parser_.header_limit(kResponseHeaderBytesMax);
-    parser_.body_limit(body_bytes_max);
-  }
-
-  void Start(net::EventLoop& loop) {
-    loop.After(kHttpTimeout,
-               [self = shared_from_this()] { self->Fail("timed out"); });
-    channel_.Write(asio::buffer(request_), Then(&HttpExchange::Read));
-  }
-
- private:
-  net::TlsStream::Done Then(void (HttpExchange::*method)(const error_code&,
-                                                         size_t)) {
-    return [weak = weak_from_this(), method](const error_code& error,
-                                             size_t bytes) {
-      if (const auto self = weak.lock(); self != nullptr && self->done_)
-        ((*self).*method)(error, bytes);
-    };
-  }
-
-  void Read(const error_code& error = {}, size_t /*written*/ = 0) {
-    if (error) return Fail(error.message());
-    channel_.ReadSome(asio::buffer(chunk_), Then(&HttpExchange::OnRead));
-  }
-
-  void OnRead(const error_code& given, size_t bytes) {
-    error_code error = given;
-    if (error == asio::error::eof && parser_.got_some()) parser_.put_eof(error);
-    unparsed_.append(chunk_.data(), bytes);
-    while (!error && !parser_.is_done() && !unparsed_.empty())
-      unparsed_.erase(0, parser_.put(asio::buffer(unparsed_), error));
-    if (error && error != http::error::need_more) return Fail(error.message());
-    if (unparsed_.size() > kResponseHeaderBytesMax)
-      return Fail("the response is malformed");
-    if (!parser_.is_done()) return Read();
-    if (parser_.get().result() == http::status::ok)
-      return Finish(std::move(parser_.get().body()));
-    const std::string location(parser_.get()[http::field::location]);
-    Fail(absl::StrCat(
-        "HTTP status ", parser_.get().result_int(),
-        location.empty() ? "" : ", a redirect to " + net::Shown(location)));
-  }
-
-  void Fail(absl::string_view why) { Finish(absl::UnavailableError(why)); }
-  void Finish(absl::StatusOr<std::string> body) {
-    if (!done_) return;
-    channel_.Close();
-    std::exchange(done_, nullptr)(std::move(body));
-  }
-
-  net::Channel channel_;
-  const std::string request_;
-  OnBody done_;
-  std::array<char, 4096> chunk_{};
-  std::string unparsed_;
-  http::response_parser<http::string_body> parser_;
+struct Body {
+  size_t bytes_max = 0;
+  std::string text = {};
 };
+
+size_t Append(char* data, size_t /*one*/, size_t bytes, void* to) {
+  Body& body = *static_cast<Body*>(to);
+  if (body.text.size() + bytes > body.bytes_max) return CURL_WRITEFUNC_ERROR;
+  body.text.append(data, bytes);
+  return bytes;
+}
+
+// OpenSSL's defaults honour SSL_CERT_FILE and SSL_CERT_DIR; libcurl's do not.
+CURLcode TrustSystemCas(CURL* /*curl*/, void* context, void* /*unused*/) {
+  return SSL_CTX_set_default_verify_paths(static_cast<SSL_CTX*>(context)) == 1
+             ? CURLE_OK
+             : CURLE_SSL_CACERT_BADFILE;
+}
 
 }  // namespace
 
-void HttpGet(net::EventLoop& loop, const net::Endpoint& url,
-             size_t body_bytes_max, OnBody done) {
-  std::shared_ptr<const net::TlsContext> context;
-  if (url.needs_tls()) {
-    auto made = net::TlsContext::ForWebClient();
-    if (!made.ok())
-      return loop.Post(std::bind_front(std::move(done), made.status()));
-    context = *std::move(made);
-  }
-  net::DialUrl(
-      loop, url, std::move(context), kHttpTimeout,
-      [&loop, url, body_bytes_max, done](absl::StatusOr<net::Channel> channel) {
-        if (!channel.ok()) return done(channel.status());
-        std::make_shared<HttpExchange>(*std::move(channel), url, body_bytes_max,
-                                       done)
-            ->Start(loop);
-      });
-}
-
-bool HasSystemCas() {
-  const auto has_content = [](const char* variable, const char* fallback) {
-    const char* const given = std::getenv(variable);
-    const std::vector<std::string> paths =
-        absl::StrSplit(given == nullptr ? fallback : given, ':');
-    return std::ranges::any_of(paths, [](const std::string& path) {
-      std::error_code missing;
-      return !std::filesystem::is_empty(path, missing) && !missing;
-    });
+absl::StatusOr<std::string> HttpGet(const net::Endpoint& url,
+                                    size_t body_bytes_max) {
+  char detail[CURL_ERROR_SIZE] = {};
+  Body body{body_bytes_max};
+  const std::unique_ptr<curl_slist, decltype(&curl_slist_free_all)> headers(
+      curl_slist_append(nullptr, "Accept: application/json"),
+      curl_slist_free_all);
+  const std::unique_ptr<CURL, decltype(&curl_easy_cleanup)> curl(
+      curl_easy_init(), curl_easy_cleanup);
+  CURLcode code = curl == nullptr ? CURLE_FAILED_INIT : CURLE_OK;
+  const auto set = [&](CURLoption option, auto value) {
+    if (code == CURLE_OK) code = curl_easy_setopt(curl.get(), option, value);
   };
-  return has_content(X509_get_default_cert_file_env(),
-                     X509_get_default_cert_file()) ||
-         has_content(X509_get_default_cert_dir_env(),
-                     X509_get_default_cert_dir());
+  set(CURLOPT_URL, ToString(url).c_str());
+  set(CURLOPT_USERAGENT, "dovetaild");
+  set(CURLOPT_HTTPHEADER, headers.get());
+  set(CURLOPT_TIMEOUT, kTimeoutSeconds);
+  set(CURLOPT_NOSIGNAL, 1L);
+  set(CURLOPT_CAINFO, nullptr);
+  set(CURLOPT_CAPATH, nullptr);
+  set(CURLOPT_SSL_CTX_FUNCTION, TrustSystemCas);
+  set(CURLOPT_WRITEFUNCTION, Append);
+  set(CURLOPT_WRITEDATA, &body);
+  set(CURLOPT_ERRORBUFFER, detail);
+  // Only the loopback may do without TLS, so that request must stay here.
+  if (net::IsLoopback(url)) set(CURLOPT_PROXY, "");
+  if (code == CURLE_OK) code = curl_easy_perform(curl.get());
+
+  if (code == CURLE_WRITE_ERROR) {
+    return absl::UnavailableError(
+        absl::StrCat("the response is larger than ", body_bytes_max, " bytes"));
+  }
+  if (code == CURLE_PEER_FAILED_VERIFICATION) {
+    return absl::UnavailableError(absl::StrCat(
+        detail,
+        " (the trusted CAs are those of the package ca-certificates, "
+        "or those in SSL_CERT_FILE)"));
+  }
+  // Its details often have durations, so each retry would be logged anew.
+  if (code != CURLE_OK) return absl::UnavailableError(curl_easy_strerror(code));
+  long status = 0;
+  const char* location = nullptr;
+  curl_easy_getinfo(curl.get(), CURLINFO_RESPONSE_CODE, &status);
+  curl_easy_getinfo(curl.get(), CURLINFO_REDIRECT_URL, &location);
+  if (status == 200) return std::move(body.text);
+  return absl::UnavailableError(absl::StrCat(
+      "HTTP status ", status,
+      location == nullptr ? "" : ", a redirect to " + net::Shown(location)));
 }
 
 }  // namespace dovetail::web

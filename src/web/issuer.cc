@@ -73,12 +73,6 @@ Issuer::Issuer(net::EventLoop& loop, IssuerOptions options)
                                         options_.warn)) {}
 
 void Issuer::Start() {
-  if (absl::StartsWithIgnoreCase(source_, "https://") && !HasSystemCas()) {
-    options_.warn(absl::StrCat(
-        "this system trusts no certificate authority, so the token keys at ",
-        source_,
-        " cannot be fetched; install ca-certificates, or set SSL_CERT_FILE"));
-  }
   if (auto loaded = cache_->Load(); loaded.ok()) {
     cached_ = *std::move(loaded);
   } else {
@@ -118,8 +112,8 @@ void Issuer::Refresh() {
 void Issuer::Fetch(const std::string& url, OnFetched then) {
   const absl::StatusOr<net::Endpoint> parsed = ParseKeyUrl(url);
   if (!parsed.ok()) return OnKeys(parsed.status());
-  HttpGet(
-      loop_, *parsed, kKeySetBytesMax,
+  net::CallBlocking(
+      loop_, [url = *parsed] { return HttpGet(url, kKeySetBytesMax); },
       [weak = weak_from_this(), then](const absl::StatusOr<std::string>& body) {
         if (const auto self = weak.lock()) ((*self).*then)(body);
       });

@@ -57,7 +57,8 @@ std::vector<Machine> InZones(size_t count, size_t zones) {
 }
 
 TEST_CASE("Autopilot: a lone founder keeps its first ring and then grows") {
-  Story story({.founders = Machines(1), .autopilot = true}, /*votes=*/false);
+  Story story({.founders = Machines(1), .autopilot = true},
+              /*awaits_vote=*/false);
   REQUIRE(story.clients.Write({0}).ok());
   CHECK(story.status().state == "on");
   CHECK(Mentions(story.DrainNode(0), "the only node"));
@@ -413,7 +414,7 @@ TEST_CASE("Autopilot: 300 nodes stay balanced as 30 join and 3 die" *
                .shards = 0,
                .autopilot = true,
                .gossip_scale = 1},
-              /*votes=*/false);
+              /*awaits_vote=*/false);
   story.Settle(2, absl::Minutes(10));
   REQUIRE(story.Set({true, kSteady, kSteady}).ok());
   for (size_t node = 270; node < 300; ++node) story.Add(machines[node]);

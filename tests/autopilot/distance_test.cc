@@ -28,7 +28,7 @@ struct Distant : Story {
                .replicas = replicas,
                .gossip_scale = 2,
                .round_trip = absl::Milliseconds(round_trip_ms)},
-              /*votes=*/false) {
+              /*awaits_vote=*/false) {
     RunFor(absl::Seconds(10));
     sim().drops = [this](size_t from, size_t to,
                          const replica::Message& message) {

@@ -23,17 +23,11 @@ using Nodes = std::set<size_t>;
 
 class Story : public World {
  public:
-  explicit Story(const Setup& setup, bool votes = true) : World(setup) {
-    RunFor(absl::Seconds(3));
-    if (!votes) return;
-    REQUIRE(EnableVotes(0) == absl::OkStatus());
-    Settle(2);
+  explicit Story(const Setup& setup, bool awaits_vote = true) : World(setup) {
+    awaits_vote ? Settle(2) : RunFor(absl::Seconds(3));
   }
   ~Story() override { CHECK(violation() == ""); }
 
-  absl::Status EnableVotes(size_t at) {
-    return Do(at, [](auto& its, auto now) { return its.voting().Enable(now); });
-  }
   absl::Status Set(const replica::SetAutopilot& change) {
     return Do(FirstRunning(), [&](auto& its, auto now) {
       return its.voting().Set(change, now);

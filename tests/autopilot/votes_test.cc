@@ -85,34 +85,43 @@ TEST_CASE("Votes: members finish the vote of a proposer that died") {
   CHECK(story.cluster(B).config().staged.empty());
 }
 
-TEST_CASE("Votes: enabling them needs every member up and upgraded") {
-  Story story({}, /*votes=*/false);
-  story.Kill(C);
-  story.RunFor(absl::Seconds(1));
-  CHECK(Mentions(story.EnableVotes(A), "unreachable: n2"));
-  story.machine(C).features =
-      replica::FeatureSet::All().Without({replica::Feature::kVotes});
-  story.Start(C);
-  story.RunFor(absl::Seconds(3));
-  CHECK(Mentions(story.Set({}), "n2 runs an earlier release"));
-  CHECK(story.Set({.on = false}).ok());
-  CHECK(Mentions(story.Stage(A, {ChangeKind::kReplicas, "", "", 2}),
-                 "enable-votes"));
-  CHECK_FALSE(story.cluster(A).voting().required());
-  CHECK(story.cluster(A).config().autopilot.unused());
+TEST_CASE("Votes: the first one needs every member, and no command") {
+  World world({});
+  world.Kill(C);  // before the founders have met
+  world.RunFor(absl::Seconds(5));
+  world.machine(C).stores_votes = false;
+  world.Start(C);
+  world.RunFor(absl::Seconds(20));
+  CHECK(world.ring().epoch() == 1);
+  world.machine(C).stores_votes = true;
+  world.RunFor(absl::Seconds(20));
+  CHECK(world.ring().epoch() == 2);
+  for (const size_t node : {A, B, C})
+    CHECK(world.cluster(node).config().ring->voted());
+  CHECK(world.cluster(A).config().autopilot.unused());
 }
 
-TEST_CASE(
-    "Votes: a member that accepted the first ring does not commit alone") {
-  Story story({}, /*votes=*/false);
-  story.sim().drops_gossip = [](size_t, size_t to, const auto& message) {
-    return to == C && message.kind == ClusterEnvelope::Kind::kConfig;
-  };
-  REQUIRE(story.EnableVotes(A).ok());
-  story.RunFor(absl::Milliseconds(100));
-  REQUIRE(story.ring().epoch() == 2);
-  story.MoveTo(C, {C});
-  CHECK(story.cluster(C).config().epoch() == 1);
+TEST_CASE("Votes: an isolated node cannot remove the others, even at first") {
+  for (const bool has_voted : {false, true}) {
+    CAPTURE(has_voted);
+    World world({});
+    for (const size_t node : {A, B, C})
+      world.machine(node).stores_votes = has_voted;
+    world.RunFor(absl::Seconds(10));
+    REQUIRE(world.ring().voted().has_value() == has_voted);
+    for (const size_t node : {B, C}) world.SetCut(A, node, true);
+    world.RunFor(absl::Seconds(5));
+    const auto commit = [&](CommitRule rule) {
+      return world.Do(A, [&](replica::Cluster& its, absl::Duration now) {
+        for (const size_t node : {B, C})
+          REQUIRE(its.Stage(replica::Remove(IdOf(node)), now).ok());
+        return its.Commit(0, now, rule);
+      });
+    };
+    CHECK(Mentions(commit(CommitRule::kSafe), "--without-vote"));
+    CHECK(Mentions(commit(CommitRule::kForce), "--without-vote"));
+    CHECK(commit(CommitRule::kWithoutVote).ok());
+  }
 }
 
 TEST_CASE("Votes: a lost majority needs a commit without a vote") {

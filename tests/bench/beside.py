@@ -105,7 +105,7 @@ def start_doors(stack: contextlib.ExitStack, name: str, binaries: str,
     directory = stack.enter_context(tempfile.TemporaryDirectory())
     cluster = stack.enter_context(RedisCluster(
         binaries, directory, shards=1, settings=f'durability = "{durability}"'))
-    cluster.enable()
+    cluster.wait_for_redis()
     return Store(name, [
         *bench_of(binaries, [f"127.0.0.1:{cluster.port(cluster.nodes[0])}"],
                   [node.process.pid for node in cluster.nodes]),

@@ -44,7 +44,7 @@ def start(stack: contextlib.ExitStack, options: argparse.Namespace,
         cluster.launch(node)
     for node in cluster.nodes:
         cluster.wait_ready(node)
-    cluster.enable()  # waits until the nodes reach each other
+    cluster.wait_until_met()
     return store()
 
 
@@ -122,7 +122,6 @@ def main() -> int:
                       f"--records {options.records}")
                 for build in builds], options.turns, options.seconds)
         with contextlib.ExitStack() as stack:
-            # The client of 0.2.0 has no --key-prefix.
             compare("keys of one tag", [start(
                 stack, options, options.bin, options.bin,
                 f"--records {options.records // 30} --value-bytes 1000 "

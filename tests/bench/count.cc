@@ -207,14 +207,13 @@ class ThreeNodes {
           options_, placement_,
           replica::Shard::Identity{NodeId{i}, crdt::ActorId{i + 1}},
           *node.storage);
-      node.shard->HandleFeatures(replica::FeatureSet::All());
+      node.shard->HandleFlags({true, true, replica::FeatureSet::All()});
       DOVETAIL_CHECK(node.shard->Open(now_).ok());
       node.shard->HandleIndexes(indexes, now_);
       node.shard->HandleBuckets(buckets);
       for (uint32_t peer = 0; peer < kNodes; ++peer) {
         if (peer == i) continue;
-        node.shard->HandlePeerUp(NodeId{peer}, now_, crdt::ActorId{peer + 1},
-                                 replica::FeatureSet::All());
+        node.shard->HandlePeerUp(NodeId{peer}, now_, crdt::ActorId{peer + 1});
       }
     }
     for (int second = 0; second < 3; ++second) {  // until leases can be granted

@@ -136,7 +136,7 @@ class LargeRun:
         cluster.wait_ready(node)
         while len(cluster.view(first)["members"]) < 2:
             time.sleep(0.1)
-        cluster.wait_until_met()
+        cluster.wait_until_founded()
         with (self.metered("source", first), self.metered("new node", node),
               self.timed("bootstrap")):
             self.command("cluster", "join")

@@ -48,7 +48,11 @@ class Dovetail(Server):
         self.process = self.node.process
         self.port = cluster.port(self.node)
         self.native = self.node.address
-        cluster.enable()
+        # Benchmarks also run release 0.4.0, which needs the command.
+        harness.wait_until(lambda: cluster.run(
+            ["cluster", "enable-redis"], self.node, False).returncode == 0,
+            "Redis support")
+        cluster.wait_for_redis()
 
     def restart(self, environment: dict[str, str]) -> None:
         self.cluster.stop_all()
@@ -58,7 +62,7 @@ class Dovetail(Server):
         self.node.environment = environment
         self.cluster.launch(self.node)
         self.cluster.wait_ready(self.node)
-        self.cluster.enable()
+        self.cluster.wait_for_redis()
         self.process = self.node.process
 
     def rows(self, node: int = 0) -> int:

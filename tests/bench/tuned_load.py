@@ -47,7 +47,7 @@ def train(binaries: str, secured: bool, loads: tuple[str, ...]) -> None:
         http = f"127.0.0.1:{free_port(cluster.taken)}"
         cluster.nodes[0].environment["DOVETAILD_HTTP_LISTEN"] = http
         with cluster:
-            cluster.enable()
+            cluster.wait_for_redis()
             for load in loads:
                 print(f"  dovetail-bench {load}", flush=True)
                 nodes = http if "http" in load else ",".join(

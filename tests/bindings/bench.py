@@ -129,7 +129,7 @@ parser.add_argument("--calls", type=int, default=1_000_000)
 given = parser.parse_args(ARGUMENTS)
 with (tempfile.TemporaryDirectory() as folder,
       RedisCluster(str(BIN), folder, secured=False) as cluster):
-    cluster.enable()
+    cluster.wait_for_redis()
     node = cluster.nodes[0]
     asyncio.run(compare(node.address, cluster.port(node), given.seconds))
     documents(node.address, folder)

@@ -182,18 +182,6 @@ TEST_CASE("CausalSession: a listing takes along what was seen, and adds none") {
   CHECK(node.last_list_session().empty());
 }
 
-TEST_CASE("CausalSession: a node that would ignore it lists nothing for it") {
-  FakeNode node;
-  node.SetVersions(2, 2);
-  auto db = Open(node);
-  CausalSession session = db->NewSession();
-  REQUIRE(session.bucket("b").set("s").Add("x").ok());
-  const auto page = session.List("b", "");
-  CHECK(absl::IsFailedPrecondition(page.status()));
-  CHECK(node.lists() == 0);
-  CHECK(db->List("b", "").ok());
-}
-
 TEST_CASE("CausalSession: one that is too large for a listing is told so") {
   FakeNode node;
   auto db = Open(node);

@@ -103,8 +103,8 @@ TEST_CASE("Health: from a broken link to a lost quorum") {
 
 TEST_CASE("Health: a majority of which one node is in doubt") {
   ClusterView view = SimulatedView(3);
-  view.members[1].health->safety.emplace().in_doubt = {replica::PartitionId{3},
-                                                       replica::PartitionId{4}};
+  view.members[1].health->safety->in_doubt = {replica::PartitionId{3},
+                                              replica::PartitionId{4}};
   CHECK(Kinds(view) == "");
   Disconnect(view.members[2]);
   REQUIRE(Kinds(view) ==
@@ -116,7 +116,7 @@ TEST_CASE("Health: a majority of which one node is in doubt") {
         "dovetail cluster remove n3 && dovetail cluster commit");
 }
 
-TEST_CASE("Health: a node of an earlier release is only a notice") {
+TEST_CASE("Health: a missing report is only a notice") {
   ClusterView view = SimulatedView(3);
   view.members[1].health.reset();
   CHECK(Kinds(view) == "notice no_report");
@@ -124,19 +124,12 @@ TEST_CASE("Health: a node of an earlier release is only a notice") {
 }
 
 TEST_CASE("Health: a node whose first report is pending is not relied on") {
-  using replica::Feature;
-  for (const Feature feature :
-       {Feature::kLists, Feature::kVotes, Feature::kFolds}) {
-    ClusterView view = SimulatedView(3);
-    view.members[1].health.reset();
-    Survey cluster = SurveyOf(view).value();
-    cluster.config.features = {feature};
-    const bool may_be_old = feature == Feature::kLists;
-    CHECK(ObjectionsToStopping(cluster, view.members[0].name).value().empty() ==
-          may_be_old);
-    CHECK(net::CountCopies(view.members, cluster.config, *cluster.ring)
-              .IsComplete(view.members[1].id, *cluster.ring) == may_be_old);
-  }
+  ClusterView view = SimulatedView(3);
+  view.members[1].health.reset();
+  const Survey cluster = SurveyOf(view).value();
+  CHECK_FALSE(ObjectionsToStopping(cluster, view.members[0].name)->empty());
+  CHECK_FALSE(net::CountCopies(view.members, cluster.config, *cluster.ring)
+                  .IsComplete(view.members[1].id, *cluster.ring));
 }
 
 TEST_CASE("Health: a problem of 300 nodes is one short finding") {
@@ -201,7 +194,7 @@ TEST_CASE("Health: the verdict follows the complete copies") {
     for (size_t i = 0; i < states.size(); ++i) {
       replica::CopyStates all(16, kComplete);
       all[5] = states[i];
-      view.members[i].health->safety.emplace().copies = EncodeCopyStates(all);
+      view.members[i].health->safety->copies = EncodeCopyStates(all);
     }
     CHECK(Kinds(view) == kinds);
     CHECK(Objections(view, "n1").empty() == Kinds(view).empty());
@@ -213,7 +206,7 @@ TEST_CASE("Health: certificate thresholds shrink with the lifetime") {
       {3, ""}, {5, "degraded certificate"}, {11, "critical certificate"}};
   for (const auto& [share, kinds] : cases) {
     ClusterView view = SimulatedView(3);
-    view.members[1].health->safety.emplace().identity_lifetime_ms = kDayMs;
+    view.members[1].health->safety->identity_lifetime_ms = kDayMs;
     view.members[1].health->identity_ends_ms = kDayMs / share;
     CHECK(Kinds(view) == kinds);
   }

@@ -14,7 +14,7 @@ process_test("console: explain and can-stop" commands_test.py)
 process_test("console: four faults are all named" health_test.py FULL)
 process_test("console: the page in Chromium" page_test.py FULL)
 process_test("console: alerts and dashboard on Prometheus" monitoring_test.py FULL)
-process_test("containers: all addresses change" containers_test.py)
+process_test("containers: all addresses change" containers_test.py FULL)
 process_test("containers: a first node that has lost its disk rejoins"
              first_node_test.py FULL)
 process_test("real: other local accounts are refused" local_group_test.py)

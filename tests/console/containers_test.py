@@ -99,7 +99,6 @@ class Containers(unittest.TestCase):
             for name in NAMES:
                 self.start(name, members=members, advertise=f"{name}.shop.test")
             self.wait_until_met([f"{name}.shop.test" for name in NAMES])
-            self.must("cluster", "enable-redis")
             for name in NAMES:
                 address = f"{name}.shop.test:6380"
                 harness.wait_until(lambda: address in self.redis_nodes(), name)

@@ -52,7 +52,8 @@ class Quick(Copies):
         self.cli("cluster join")
         self.cli("cluster commit")
         self.wait_for_copies(2)
-        self.wait(lambda: "epoch 2 are complete" in a.log_tail(100), "the join")
+        complete = f"epoch {self.cluster.view(a)['epoch']} are complete"
+        self.wait(lambda: complete in a.log_tail(100), "the join")
         finding = self.finding("under_replicated", "degraded", "few members")
         self.add("c")
         self.follow(finding)
@@ -178,10 +179,10 @@ class Stuck(Copies):
         self.wait_until_rebuilt()
         self.recover(finding)
 
-    def test_previous_owners_are_down_with_votes(self):
+    def test_previous_owners_are_down_with_the_autopilot(self):
         self.lose_previous_owners("autopilot = true")
 
-    def test_previous_owners_are_down_without_votes(self):
+    def test_previous_owners_are_down_without_the_autopilot(self):
         self.lose_previous_owners("")
 
     def lose_previous_owners(self, settings):

@@ -28,7 +28,6 @@ THRESHOLDS = [
     (IDENTITY, (7 * HOUR, DAY), ""), (IDENTITY, (31 * DAY, 365 * DAY), ""),
     (IDENTITY, (5 * HOUR, DAY), "CertificateExpiring"),
     (IDENTITY, (29 * DAY, 365 * DAY), "CertificateExpiring"),
-    (["identity_seconds_left"], [29 * DAY], "CertificateExpiring"),
     (["transfers_stalled_seconds"], [29], ""),
     (["transfers_stalled_seconds"], [30], "TransfersStalled"),
     (["token_keys"], [1], ""), (["token_keys"], [0], "NoTokenKeys"),
@@ -133,7 +132,6 @@ class Monitoring(ConsoleCase):
         harness.wait_until(lambda: harness.works(
             ["promtool", "query", "instant", f"http://{self.prometheus}",
              "up"]), "Prometheus")
-        self.cli("cluster", "enable-redis")
         harness.wait_until(lambda: self.values("sum(up)") == [3], "scrapes")
 
     def check_dashboard(self):

@@ -36,11 +36,6 @@ class Scenario(unittest.TestCase):
 
     def boot(self):
         self.enterContext(self.cluster)
-        self.cluster.wait_until_met()
-        if "autopilot = true" in Path(self.asked.config).read_text():
-            self.wait(lambda: all(self.metric(it, "ring_epoch") > 1
-                                  for it in self.cluster.nodes),
-                      "the first vote")
         self.wait_gone("transfers", "no_report")
 
     def start(self, *arguments, **given):

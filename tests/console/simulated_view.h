@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "net/client_types.h"
 #include "replica/cluster/cluster_config.h"
+#include "replica/ownership/copies.h"
 
 namespace dovetail::console {
 
@@ -51,6 +52,15 @@ inline net::ClusterView SimulatedView(
   replica::ClusterConfig config;
   config.ring = replica::CommittedRing::Make(spec, view.node, {}).value();
   view.config = replica::EncodeClusterConfig(config);
+  const auto ring = replica::ComputeShared(config.ring->ring());
+  for (net::ClusterMember& it : view.members) {
+    replica::CopyStates states(partitions);
+    for (uint32_t p = 0; p < partitions; ++p) {
+      if (ring->Owns(it.id, static_cast<replica::PartitionId>(p)))
+        states[p] = replica::CopyState::kComplete;
+    }
+    it.health->safety.emplace().copies = replica::EncodeCopyStates(states);
+  }
   return view;
 }
 

@@ -179,6 +179,9 @@ TEST_CASE("Delta: its size is that of its leaves, and 1 if it is none") {
   CHECK(LeavesOf(bytes) == 7);
   CHECK(LeavesOf("") == 1);
   CHECK(LeavesOf(bytes.substr(0, 12)) == 1);
+  // They come first, and a node's deltas always have them.
+  for (DeltaLeaf& leaf : delta.leaves) leaf.written.emplace().at_ms = 1'000;
+  CHECK(LeavesOf(delta.Encode()) == 7);
 }
 
 TEST_CASE("Delta: every truncation and every trailing byte is refused") {

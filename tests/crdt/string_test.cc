@@ -106,15 +106,5 @@ TEST_CASE("String: under operation ids a session extends its one entry") {
   CHECK(writer.PrepareLastWord().has_value());
 }
 
-TEST_CASE("String: it is found wherever an operation can name one") {
-  ToyReplica a(1);
-  a.Do(In({{"", kText}}, WriteText("v")));
-  CHECK(NamesString(WriteText("v")));
-  CHECK(NamesString(In({{"f", kText}}, Amount(kText, 1))));
-  CHECK(NamesString(RemoveField({"f", kText})));
-  CHECK(NamesString(With(a.Token(Type::kMap), Op(Type::kMap, Verb::kClear))));
-  CHECK_FALSE(NamesString(Op(Type::kMap, Verb::kClear)));
-}
-
 }  // namespace
 }  // namespace dovetail::crdt::testing

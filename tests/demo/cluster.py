@@ -114,6 +114,21 @@ def free_port(taken):
     raise ClusterError("no free port on 127.0.0.1")
 
 
+def is_founded(view):
+    """Whether a new cluster has taken its automatic steps, by the output of
+    `cluster status --json`. Two or more nodes vote on their first ring, and a
+    test that began earlier would see the epoch change under it."""
+    if view["pending_features"]:
+        return False
+    # Votes were optional in release 0.4.0.
+    if len(view["members"]) == 1 or "votes" not in view["features"]:
+        return True
+    loads = [member["load"] for member in view["members"] if member["member"]]
+    return view["epoch"] > 1 and all(
+        load and load["epoch"] == view["epoch"]
+        and not load["partitions_filling"] for load in loads)
+
+
 @dataclass(frozen=True)
 class Place:
     """Where a node is. `inside`: what runs a command there, as words that go
@@ -191,8 +206,8 @@ class Cluster:
                 self.launch(node)
             for node in self.nodes:
                 self.wait_ready(node)
-            if not TIMED and len(self.nodes) > 1:
-                self.wait_until_met()
+            if len(self.nodes) > 1:
+                self.wait_until_founded()
         except BaseException:
             self.kill_all()
             raise
@@ -274,6 +289,16 @@ class Cluster:
                 if time.monotonic() > deadline:
                     raise ClusterError(f"{node.name} does not reach all others")
                 time.sleep(0.05)
+
+    def wait_until_founded(self) -> None:
+        self.wait_until_met()
+        deadline = time.monotonic() + limit(MEET_SECONDS_MAX)
+        for node in self.nodes:
+            while not is_founded(view := self.view(node)):
+                if time.monotonic() > deadline:
+                    raise ClusterError(f"{node.name} has not settled on a "
+                                       f"voted ring: {view}")
+                time.sleep(0.1)
 
     def kill(self, node):
         """SIGKILL: no chance to flush, close or say goodbye."""

@@ -69,7 +69,6 @@ class WanCluster(Cluster):
     def __enter__(self) -> "WanCluster":
         try:
             super().__enter__()
-            self.wait_until_met()
             self.wait_for_transfers()
         except BaseException:
             self.__exit__()

@@ -11,7 +11,6 @@ import http.server
 import json
 import shlex
 import tempfile
-import time
 import urllib.parse
 from pathlib import Path
 from typing import Any, Iterator
@@ -69,12 +68,6 @@ class Site(http.server.SimpleHTTPRequestHandler):
 def set_up(cluster: Cluster) -> None:
     """Runs the application's own script, one line at a time."""
     node = cluster.nodes[0]
-    # A new cluster enables its features once its nodes have met.
-    deadline = time.monotonic() + 60
-    while "schemas" not in json.loads(
-            cluster.run(["--json", "cluster", "status"], node).stdout
-    )["features"] and time.monotonic() < deadline:
-        time.sleep(0.1)
     for line in (SETUP / "setup.sh").read_text().splitlines():
         if line.startswith("dovetail "):
             cluster.run([str(SETUP / word) if word.endswith(".json") else word

@@ -47,7 +47,7 @@ Operations Claim(std::string owner) {
 struct Market : Fleet {
   explicit Market(const ShardOptions& options = {}, uint32_t nodes = 3)
       : Fleet(options, nodes) {
-    cluster.Enable(kDefaultFeatures);
+    cluster.Complete();
     Run(absl::Seconds(3));
     REQUIRE(Try({AtLeast(0)}) == "ok");
   }
@@ -410,10 +410,10 @@ TEST_CASE("Conditions: a bad batch is refused, and harms no other") {
   CHECK(it.cluster.Show(0, Type::kRegister, "b") == "absent");
 }
 
-TEST_CASE("Conditions: they wait for `cluster upgrade finish`") {
+TEST_CASE("Conditions: they need the cluster's configuration") {
   Fleet it;
   const ClientReply reply = it.Await(it.cluster.Begin(0, SaleTo("ann")));
-  CHECK(absl::StrContains(Market::OutcomeOf(reply), "cluster upgrade finish"));
+  CHECK(absl::StrContains(Market::OutcomeOf(reply), "does not have yet"));
 }
 
 }  // namespace

@@ -207,7 +207,7 @@ TEST_CASE("Documents: a late edit is collected under a fold or a cursor") {
   it.Deliver(Fleet::Only<>(1));
   uint32_t node = 0;
   SUBCASE("its parent is in a fold") {
-    it.cluster.Enable({Feature::kFolds});
+    it.cluster.Complete();
     it.cluster.ForgetLog(0);
     it.Run(absl::Seconds(3), Fleet::Only<>(1));
     REQUIRE(it.EventsAt(0).client_interval_count() == 0);
@@ -467,38 +467,24 @@ TEST_CASE("Documents: the bytes of rows and digests are fixed") {
   CHECK(ChangeOfLeaf("k", {}, before, after).sum == HashBytes(hashed.value()));
 }
 
-TEST_CASE("Documents: a client that predates them is listed only other keys") {
-  Orders it;
-  it.Write(AddTo("s", {"x"}));
-  it.Deliver();
-  for (const uint32_t replicas : {1u, 3u}) {
-    ListRequest list;
-    list.bucket = "b";
-    list.limit = 1;
-    list.types = KnownTypes::Oldest();
-    const ClientReply reply =
-        it.Await(it.cluster.BeginList(0, list, Cluster::R(replicas)));
-    const auto& page = std::get<ListReply>(reply.body.value());
-    CHECK(page.objects == std::vector<crdt::ObjectId>{{"b", "s", Type::kSet}});
-    CHECK(page.omitted == Type::kJson);
-  }
-}
-
 TEST_CASE("Documents: an upgraded edge fetches those that it has missed") {
   Orders it;
-  it.link.knows_json = false;
   it.Follow();
   it.Write(JsonStep("set", "/n", "1"));
   it.Write(AddTo("s", {"x"}));
   it.Deliver();
   it.Sync();
   CHECK(it.till.Show(Type::kSet, "s") == "{x}");
+  // As if it had never been sent the document.
+  MirrorRows& rows = it.till.mirror->rows();
+  const auto nothing = [](FollowedLeaf&) { return absl::OkStatus(); };
+  REQUIRE(rows.Replace({{"b", "d", Type::kJson}, true}, nothing).ok());
+  REQUIRE(rows.turn().Commit(CommitMode::kWritten).ok());
   CHECK(it.TextOnEdge() == "absent");
 
   WriteBatch as_released;
   as_released.Delete(Family::kMeta, "ej");
   REQUIRE(it.till.storage->Commit(as_released, CommitMode::kSynced).ok());
-  it.link.knows_json = true;
   it.till.Restart();
   const crdt::ObjectId document{"b", "d", Type::kJson};
   CHECK(it.till.mirror->subscriptions().HeldOf(document) == Held::kNotReadYet);

@@ -28,7 +28,7 @@ ShardOptions EagerFolds() {
 // Node 0 folds all that it has.
 void FoldAll(Fleet& fleet, const Fleet::Filter& passes = nullptr) {
   fleet.Deliver(passes);
-  fleet.cluster.Enable({Feature::kFolds});
+  fleet.cluster.Complete();
   fleet.cluster.ForgetLog(0);
   fleet.Run(absl::Seconds(3), passes);
   REQUIRE(HasFolds(fleet.EventsAt(0)));
@@ -227,13 +227,14 @@ TEST_CASE("Folds: a seal is not taken without its folded events") {
   CHECK_FALSE(has_seals.at(1));
 }
 
-TEST_CASE("Folds: none is made before the feature, or used on one disk") {
+TEST_CASE(
+    "Folds: none is made without the configuration, or used on one disk") {
   FoldedShop shop;
   shop.Crowd(3, Count("c", 1));
   REQUIRE(shop.cluster.Settle().has_value());
   shop.Run(absl::Seconds(3));
   CHECK(shop.cluster.at(0).stats().folded_intervals == 0);
-  shop.cluster.Enable({Feature::kFolds});
+  shop.cluster.Complete();
   shop.Run(absl::Seconds(3), Fleet::Only<>(0));
   CHECK(shop.cluster.at(0).stats().folded_intervals == 6);
   CHECK_FALSE(HasFolds(shop.EventsAt(0)));
@@ -247,12 +248,11 @@ TEST_CASE("Folds: a full partition takes writers again") {
   SUBCASE("three owners") {}
   SUBCASE("one owner") { nodes = 1; }
   Fleet fleet(options, nodes);
-  fleet.cluster.Enable({Feature::kWideCounters});
   fleet.Crowd(1500, Count("c", 1));
   const auto refused = fleet.NewWriter().Prepare({Count("c", 1)}, {}).value();
   REQUIRE(
       absl::IsResourceExhausted(fleet.cluster.WriteOnce(0, refused).status()));
-  fleet.cluster.Enable({Feature::kFolds});
+  fleet.cluster.Complete();
   fleet.Run(absl::Seconds(10));
   CHECK(fleet.EventsAt(nodes - 1).interval_count() < 300);
   CHECK(fleet.cluster.WriteOnce(0, refused).ok());
@@ -280,7 +280,7 @@ TEST_CASE("Folds: they give an identity its share back") {
 
 TEST_CASE("Folds: a writer that lives on is in few of them") {
   Fleet fleet(EagerFolds(), 1);
-  fleet.cluster.Enable({Feature::kFolds});
+  fleet.cluster.Complete();
   crdt::SessionWriter lasting = fleet.NewWriter();
   for (int i = 0; i < 100; ++i) {
     fleet.Send(lasting, Count("c", 1));
@@ -292,15 +292,12 @@ TEST_CASE("Folds: a writer that lives on is in few of them") {
   CHECK(fleet.cluster.at(0).stats().folded_intervals < 115);
 }
 
-TEST_CASE("Folds: a cursor of an earlier release goes on, and then shrinks") {
+TEST_CASE("Folds: a long cursor from before them shrinks") {
   FoldedShop shop;
-  shop.till.download.version_max = FollowVersion::k1;
-  shop.till.Restart();
-  shop.Crowd(100, Count("c", 1));
+  shop.Crowd(200, Count("c", 1));
   shop.Follow();
-  shop.Crowd(100, Count("c", 1));
+  shop.link.HangUp();
   FoldAll(shop);
-  shop.Sync(1);
   CHECK(shop.Shown().client_interval_count() == 400);
   CHECK_FALSE(HasFolds(shop.Shown()));
   SUBCASE("in one call") {}
@@ -308,7 +305,6 @@ TEST_CASE("Folds: a cursor of an earlier release goes on, and then shrinks") {
     shop.till.download.cursor_intervals_max = 100;
   }
   shop.Write(Count("c", 1));
-  shop.till.download.version_max = FollowVersion::k2;
   shop.till.Restart();
   shop.Sync();
   CHECK(shop.Shown() == shop.EventsAt(0));
@@ -488,7 +484,7 @@ TEST_CASE("Folds: cached rows of a dropped SST file are written again") {
 
 TEST_CASE("Folds: a client cannot leave gaps without end") {
   Fleet fleet({}, 1);
-  fleet.cluster.Enable({Feature::kFolds, Feature::kWideCounters});
+  fleet.cluster.Complete();
   const crdt::ActorId writer = fleet.till.options.draw_writer().actor;
   const auto add = [&](uint64_t number) {
     WriteRequest write{{Count("c", 1)},

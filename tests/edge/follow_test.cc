@@ -240,7 +240,7 @@ TEST_CASE("Follow: a comparison passes over each removed row once") {
       shop.till.mirror->rows()
           .PageOf(
               SubscribedKeys(ask.subscriptions), std::nullopt,
-              [](const auto&) { return true; }, 1 << 20, WideLeaves::kWhole)
+              [](const auto&) { return true; }, 1 << 20, WideLeaves::kTotals)
           .value();
   shard.HandleFollow({{}, 1, ask}, shop.cluster.now());
   shard.EndTurn(shop.cluster.now());
@@ -491,9 +491,7 @@ TEST_CASE("Follow: rows that no event explains are mended within a day") {
   shop.Follow("");
   MirrorRows& rows = shop.till.mirror->rows();
   const auto nothing = [](FollowedLeaf&) { return absl::OkStatus(); };
-  REQUIRE(rows.Replace({{"b", "c", Type::kCounter}, true}, FollowVersion::k2,
-                       nothing)
-              .ok());
+  REQUIRE(rows.Replace({{"b", "c", Type::kCounter}, true}, nothing).ok());
   REQUIRE(rows.turn().Commit(CommitMode::kWritten).ok());
   REQUIRE(shop.link.Fetch());
   CHECK(shop.till.Show(Type::kCounter, "c") == "0");
@@ -522,21 +520,21 @@ TEST_CASE("Follow: saved writes are bounded, and go with the subscriptions") {
   CHECK(shop.till.medium().keys(Family::kRows).empty());
 }
 
-TEST_CASE("Follow: a node of an earlier release is never asked") {
+TEST_CASE("Follow: version 1 is refused, unless something else is wrong") {
   Cluster cluster(OwnedByThree(), {});
-  for (uint32_t owner = 0; owner < 3; ++owner) {
-    cluster.at(3).HandlePeerUp(NodeId{owner}, cluster.now(),
-                               cluster.actor(owner),
-                               {Feature::kActorRetirement});
-  }
+  cluster.SetFlags({.complete = true, .redis = true});
   FollowAsk ask;
-  ask.subscriptions = {{"b", ""}};
   ask.parts = {{PartitionId{0}}};
-  const auto reply = cluster.TakeFollow(cluster.Follow(3, 1, ask));
-  REQUIRE(reply.has_value());
-  CHECK(absl::StrContains(reply->answer.status().message(), "earlier release"));
-  for (const Cluster::InFlight& sent : cluster.network()) {
-    CHECK_FALSE(std::holds_alternative<FollowQuery>(sent.message.body));
+  ask.is_version_1 = true;
+  for (const uint32_t node : {0U, 3U}) {
+    const auto error_for = [&](const char* bucket) {
+      ask.subscriptions = {{bucket, ""}};
+      const FollowAsk sent = FollowAsk::Decode(ask.Encode()).value();
+      return cluster.TakeFollow(cluster.Follow(node, 1, sent))->answer.status();
+    };
+    CHECK(absl::IsUnavailable(error_for("b")));
+    CHECK(absl::StrContains(error_for("b").message(), "upgrade it"));
+    CHECK(absl::StrContains(error_for("redis:0").message(), "Redis database"));
   }
 }
 

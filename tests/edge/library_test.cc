@@ -176,20 +176,6 @@ TEST_CASE("Client: conditions, an index and a live query work together") {
   });
 }
 
-TEST_CASE("Client: structured bindings take the members of release 0.3.0") {
-  const FoundDocuments found{{{"k", "{}", 7}}, "cursor", Held::kWhole};
-  const auto& [documents, cursor, held] = found;
-  CHECK(cursor == "cursor");
-  CHECK((held == Held::kWhole));
-  auto [key, text, expires_ms] = documents.front();
-  CHECK(key + text == "k{}");
-  CHECK(expires_ms == 7);
-  Listing listing;
-  auto& [objects, more, values, listed] = listing;
-  more = true;
-  CHECK(listing.more);
-}
-
 TEST_CASE("Edge: many short starts leave few files") {
   const ScratchFolder folder;
   const auto files = [&](const char* extension) {

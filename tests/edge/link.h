@@ -79,7 +79,6 @@ class TillLink {
       bytes += encoded.size();
       auto ask = FollowAsk::Decode(encoded);
       REQUIRE_MESSAGE(ask.ok(), ask.status().ToString());
-      ask->types.Set(crdt::Type::kJson, knows_json);
       comparisons += ask->compare ? 1 : 0;
       follows_[call.id] = cluster_.Follow(*gateway_, follower_, *ask);
     }
@@ -102,7 +101,6 @@ class TillLink {
     return false;
   }
 
-  bool knows_json = true;
   size_t too_late = 0;  // objects that nodes have reported
   // Of `follow` calls; bytes in both directions.
   size_t answered = 0;

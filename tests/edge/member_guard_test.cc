@@ -25,8 +25,8 @@ crdt::Operation ChangeOfEditors(crdt::Verb verb, std::string member) {
 // Bob and Carl are editors, who may change that set. Node 0 is the leaseholder.
 struct Editors : Fleet {
   explicit Editors(bool is_upgraded = true) {
-    cluster.Enable(kDefaultFeatures);
-    if (is_upgraded) cluster.Enable(kAutomaticFeatures);
+    cluster.SetFlags(
+        {true, false, is_upgraded ? FeatureSet::All() : FeatureSet()});
     Run(absl::Seconds(3));
     for (const char* member : {"bob", "carl"})
       Write(ChangeOfEditors(crdt::Verb::kAdd, member));

@@ -84,7 +84,7 @@ TEST_CASE("Mirror: a write does what it does at a node, here and when sent") {
     uint64_t actors = 0;
     Till till(actors);
     Cluster direct(1);
-    direct.at(0).HandleFeatures(kRedisFeatures);
+    direct.at(0).HandleFlags({.redis = true});
     for (int step = 0; step < 300; ++step) {
       if (rng.OneIn(40)) till.Restart();
       std::vector<Operation> batch = RandomBatch(rng);
@@ -98,18 +98,18 @@ TEST_CASE("Mirror: a write does what it does at a node, here and when sent") {
       const Type type = batch[0].object.type;
       INFO("step ", step, ": ", crdt::ToString(batch[0].object), verbs);
       const auto here = till.Write(batch, kNowMs);
+      const std::string before = direct.Show(0, type, "k");
       const auto there = direct.Take(direct.Begin(0, batch)).value().body;
       const WriteReply& expected = std::get<WriteReply>(there.value());
       // Without a subscription, it cannot tell that there is nothing to remove.
       REQUIRE((here.ok() || (absl::IsFailedPrecondition(here.status()) &&
-                             expected.deltas == 0)));
+                             direct.Show(0, type, "k") == before)));
       if (here.ok()) REQUIRE(here->not_observed == expected.not_observed);
       CheckShows(direct, type, till.Read(type, "k"));
     }
     // In any order, and some twice.
     Cluster later(1);
-    later.Enable(kRedisFeatures);
-    later.Enable({Feature::kJson});
+    later.Complete();
     for (std::vector<WriteRequest> left = till.Pending(); !left.empty();) {
       const auto one = left.begin() + rng.Below(left.size());
       REQUIRE(later.TakeWritten(later.Submit(0, *one, Cluster::W(1))).ok());

@@ -32,7 +32,7 @@ struct Offline {
     (*buckets)["b"].value_bytes_max = value_bytes_max;
     for (uint32_t i = 0; i < cluster.size(); ++i) {
       cluster.at(i).HandleBuckets(buckets);
-      cluster.at(i).HandleFeatures(kDefaultFeatures);
+      cluster.at(i).HandleFlags({.complete = true});
     }
     Wait(5);  // until the nodes have compared their clocks
   }
@@ -65,7 +65,7 @@ struct Offline {
     }
     for (uint32_t i = 0; i < cluster.size(); ++i) {
       REQUIRE(cluster.Start(i).ok());
-      cluster.at(i).HandleFeatures(kDefaultFeatures);
+      cluster.at(i).HandleFlags({.complete = true});
     }
     Wait(5);
   }
@@ -214,23 +214,6 @@ TEST_CASE(
   it.till.uploader->TryAll();
   it.Sync();
   CHECK(ValueAndExpiry(it.Read(Type::kSet, "k")) == "{new, newer} until 0");
-}
-
-TEST_CASE(
-    "Offline: a resent write is not forwarded to an owner that ignores it") {
-  Offline it;
-  it.Do(Count("k", 1));
-  WriteRequest write = it.BeginUpload().at(0).writes.at(0);
-  write.offline = OfflineInfo{.resent = ExpiringValues()};
-  Cluster cluster(OwnedByThree(), {});
-  for (const uint32_t owner : {0u, 1u, 2u})
-    cluster.at(3).HandlePeerUp(
-        NodeId{owner}, cluster.now(), cluster.actor(owner),
-        FeatureSet::All().Without({Feature::kUploadOrder}));
-  const RequestId id = cluster.Submit(3, write, Cluster::W(1));
-  cluster.DeliverAll();
-  CHECK(absl::IsUnavailable(cluster.Take(id).value().body.status()));
-  CHECK(cluster.at(0).ContextOf({}).applied.empty());
 }
 
 crdt::Operation WriteNumber(Type type, int64_t number) {

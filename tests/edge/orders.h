@@ -41,7 +41,7 @@ inline crdt::Operation JsonStep(absl::string_view op, absl::string_view pointer,
 // All three replicas have kOrder.
 struct Orders : Fleet {
   explicit Orders(const ShardOptions& options = {}) : Fleet(options) {
-    cluster.Enable({Feature::kJson});
+    cluster.Complete();
     Write(PutJson(kOrder));
     Deliver();
   }
@@ -99,7 +99,7 @@ struct Orders : Fleet {
     }
     for (uint32_t i = 0; i < cluster.size(); ++i) {
       REQUIRE(cluster.Start(i).ok());
-      cluster.at(i).HandleFeatures(kDefaultFeatures);
+      cluster.at(i).HandleFlags({.complete = true});
     }
     Run(absl::Seconds(5));
   }

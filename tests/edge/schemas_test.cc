@@ -13,6 +13,7 @@
 #include "crdt/json/edit.h"
 #include "crdt/json/schema_violation.h"
 #include "tests/edge/orders.h"
+#include "tests/known_defect.h"
 
 namespace dovetail::replica {
 namespace {
@@ -88,8 +89,8 @@ TEST_CASE("Schemas: an edit cannot remove a member that is still on its way") {
 }
 
 // It stays refused, because no node can check it; see docs/decisions.md.
-TEST_CASE("Schemas: an edge's write returns although what it replaced is lost" *
-          doctest::should_fail()) {
+TEST_CASE(
+    "Schemas: an edge's write returns although what it replaced is lost") {
   const std::pair<crdt::Operation, std::string> cases[] = {
       {PutJson(R"({"n":2})"), R"({"n":3})"},
       {JsonStep("set", "/n", "2"),
@@ -115,8 +116,7 @@ TEST_CASE("Schemas: an edge's write returns although what it replaced is lost" *
         it.Exchange();
         it.link.Run(absl::Seconds(60));
       }
-      CHECK(it.till.counts().writes() == 0);
-      CHECK(it.TextAt(0) == result);
+      KNOWN_DEFECT(it.till.counts().writes() == 0 && it.TextAt(0) == result);
       CHECK(it.TextOnEdge() == result);
     }
   }
@@ -144,7 +144,7 @@ TEST_CASE("Schemas: a token cannot name a required member instead of a root") {
 TEST_CASE("Schemas: a resent TTL removes no required member") {
   for (const std::string name : {"address", "n"}) {
     CheckedOrders it;
-    it.cluster.Enable(kDefaultFeatures);
+    it.cluster.Complete();
     it.Run(absl::Seconds(5));   // until the nodes have compared their clocks
     it.Write(PutJson(kOrder));  // its write time cancels the TTL
     it.Deliver();

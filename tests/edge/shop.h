@@ -35,10 +35,10 @@ struct Shop : Fleet {
   static constexpr uint32_t kEdge = 99;
 
   explicit Shop(const ShardOptions& options = {}) : Fleet(options) {
-    cluster.Enable({Feature::kJson, Feature::kQueries});
+    cluster.Complete();
   }
   explicit Shop(Placement placement) : Fleet({}, std::move(placement)) {
-    cluster.Enable({Feature::kJson, Feature::kQueries});
+    cluster.Complete();
   }
 
   // On all replicas.

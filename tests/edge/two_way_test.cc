@@ -10,6 +10,7 @@
 #include "replica/store/log_entry.h"
 #include "tests/edge/link.h"
 #include "tests/edge/twin.h"
+#include "tests/known_defect.h"
 #include "tests/replica/random_operation.h"
 
 namespace dovetail::replica {
@@ -263,6 +264,12 @@ class TwoWay {
     for (uint32_t node = 0; node < 3; ++node)
       cluster_.Meet(node, (node + 1) % 3);
     for (int round = 0; round < 3; ++round) {
+      // Until the nodes remove a cancelled time, edges go by it (see below).
+      for (int second = 0; round == 2 && second < 30; ++second) {
+        cluster_.Advance(absl::Seconds(1));
+        cluster_.DeliverAll();
+        LearnLogs();
+      }
       for (Seat& seat : seats_) {
         seat.link.Connect(rng_.Below(3));
         seat.till.downloader->DoubtSaved();
@@ -304,6 +311,34 @@ class TwoWay {
 
 TEST_CASE("Two ways: a mirror is what it was shown, and its own writes") {
   RunSeeds("Two ways*", 40, [](uint64_t seed) { TwoWay(seed).Run(); });
+}
+
+TEST_CASE(
+    "Two ways: an edge shows an object whose time a write has cancelled") {
+  ShardOptions options;
+  options.expiry_grace = absl::Hours(1);
+  Cluster cluster(2, 1, options);
+  REQUIRE(cluster.Write(0, AddTo("k", {"old"})).ok());
+  cluster.DeliverAll();
+  cluster.Part(0, 1);
+  crdt::Operation expire = Op(crdt::Type::kSet, crdt::Verb::kExpireIn, "k");
+  expire.amount = 2'000;
+  REQUIRE(cluster.Write(0, expire).ok());
+  cluster.Advance(absl::Seconds(5));
+  REQUIRE(cluster.Write(1, AddTo("k", {"new"})).ok());
+  cluster.Meet(0, 1);
+  REQUIRE(cluster.Settle().has_value());
+  REQUIRE(cluster.Show(0, crdt::Type::kSet, "k") == "{new, old}");
+
+  uint64_t actors = 0;
+  Till till(actors);
+  TillLink link(cluster, till);
+  REQUIRE(till.mirror->Subscribe({"b", ""}).ok());
+  link.Connect(0);
+  REQUIRE(link.Fetch());
+  // Edges do not download write times.
+  KNOWN_DEFECT(till.Show(crdt::Type::kSet, "k", cluster.now().wall_ms) ==
+               "{new, old}");
 }
 
 }  // namespace

@@ -35,13 +35,15 @@ std::string VisitsKey() {
   return MakeObjectKey({"b", "c", Type::kCounter}).LeafKey({});
 }
 
+// A node then keeps every counter in one row, as release 0.1.1 did.
+constexpr size_t kNeverWide = size_t{1} << 30;
+
 // So many writers have added 1 to the counter "c".
 struct Visits : Fleet {
   explicit Visits(int writers = 100, uint32_t nodes = 2,
                   const ShardOptions& options = {})
       : Fleet(options, nodes) {
-    cluster.Enable({Feature::kFolds, Feature::kWideCounters,
-                    Feature::kCheckBytes, Feature::kStrings, Feature::kLists});
+    cluster.Complete();
     Crowd(writers, Count("c", 1));
   }
   std::string At(uint32_t node) {
@@ -156,7 +158,9 @@ TEST_CASE("Wide: a reset in parts takes back exactly what it saw") {
 TEST_CASE("Wide: hash-tree repair may stop within a counter") {
   Visits visits(0);
   SUBCASE("both are wide") {}
-  SUBCASE("one is narrow") { visits.cluster.at(1).HandleFeatures({}); }
+  SUBCASE("one is narrow") {
+    visits.cluster.options(1).narrow_entries_max = kNeverWide;
+  }
   const auto actor = [](uint64_t bits) {
     return crdt::MakeActorId(crdt::ActorKind::kSession, bits);
   };
@@ -237,9 +241,11 @@ TEST_CASE("Wide: any lost or corrupt row is restored from another owner") {
 
 TEST_CASE("Wide: the scrub splits a long row, and finds a stale head") {
   Fleet fleet({}, 2);
+  size_t& limit = fleet.cluster.options(0).narrow_entries_max;
+  const size_t usual = std::exchange(limit, kNeverWide);
   fleet.Crowd(100, Count("c", 1));
   REQUIRE(EntryRowsOn(fleet.cluster.disk(0)) == 0);
-  fleet.cluster.Enable({Feature::kWideCounters});
+  limit = usual;
   fleet.cluster.Scrub(0);
   CHECK(EntryRowsOn(fleet.cluster.disk(0)) == 100);
   CHECK(fleet.cluster.Differences().empty());
@@ -308,7 +314,7 @@ TEST_CASE("Wide: every type agrees with whole leaves, across the threshold") {
     CAPTURE(crdt::ToString(addition.object));
     const Type root = addition.object.type;
     Visits visits(0);
-    visits.cluster.at(1).HandleFeatures({Feature::kStrings, Feature::kLists});
+    visits.cluster.options(1).narrow_entries_max = kNeverWide;
     visits.Follow();
     SplitMix dice(static_cast<uint64_t>(root));
     int crossings = 0;
@@ -437,21 +443,17 @@ TEST_CASE("Wide: a hidden leaf beside it does not make it travel whole") {
 // Its value has the empty path, after which no cut or page can end.
 TEST_CASE("Follow: a large value with an expiry time is compared") {
   for (const Type type : {Type::kRegister, Type::kMultiValue, Type::kString}) {
-    for (const FollowVersion version : {FollowVersion::k1, FollowVersion::k2}) {
-      Visits visits(0, 1);
-      visits.till.download.version_max = version;
-      visits.till.Restart();
-      crdt::Operation write = Op(type, Verb::kWrite, "k");
-      write.value = std::string(40'000, 'v');
-      crdt::Operation ttl = Op(type, Verb::kExpireAt, "k");
-      ttl.amount = kNowMs + 1'000'000;
-      visits.Write(write);
-      visits.Write(ttl);
-      visits.Follow();
-      REQUIRE(visits.till.mirror->subscriptions().ReadAnew({}).ok());
-      visits.Sync();
-      CHECK(visits.till.Read(type, "k").expires_ms == kNowMs + 1'000'000);
-    }
+    Visits visits(0, 1);
+    crdt::Operation write = Op(type, Verb::kWrite, "k");
+    write.value = std::string(40'000, 'v');
+    crdt::Operation ttl = Op(type, Verb::kExpireAt, "k");
+    ttl.amount = kNowMs + 1'000'000;
+    visits.Write(write);
+    visits.Write(ttl);
+    visits.Follow();
+    REQUIRE(visits.till.mirror->subscriptions().ReadAnew({}).ok());
+    visits.Sync();
+    CHECK(visits.till.Read(type, "k").expires_ms == kNowMs + 1'000'000);
   }
 }
 

@@ -92,7 +92,7 @@ TEST_CASE("Behind: a new owner confirms reads before it can adopt a fold") {
       REQUIRE(story.Do(0, "get n") == "$1 1");
     }
   };
-  story.shard(0).HandleFeatures(replica::kRedisFeatures);
+  story.shard(0).HandleFlags({.redis = true});
   for (int i = 0; i < 10; ++i)
     REQUIRE(story.Ask(0, IncrementByNewWriter(story, "c")).body.ok());
   REQUIRE(story.Do(0, "incr n") == ":1");
@@ -100,7 +100,7 @@ TEST_CASE("Behind: a new owner confirms reads before it can adopt a fold") {
   story.Starve(3, true);
   story.ChangeRing({{0, 1, 3}});
   keep_reading();
-  story.shard(0).HandleFeatures(replica::FeatureSet::All());
+  story.shard(0).HandleFlags({true, true, replica::FeatureSet::All()});
   keep_reading();
   REQUIRE(story.shard(1).stats().folded_intervals == 10);
   story.Kill(1, /*power=*/false);

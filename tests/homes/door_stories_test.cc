@@ -211,45 +211,38 @@ TEST_CASE("Doors: storing a result loses no concurrent addition") {
               {"sdiffstore {a} {a} {b}", "sadd {a} ", "scard {a}"},
               {"zunionstore {a} 2 {b} {a}", "zadd {a} 1 ", "zcard {a}"}};
   for (const auto& row : rows) {
-    for (const bool upgraded : {true, false}) {
-      INFO(std::string(row.store), upgraded ? "" : ", during an upgrade");
-      Doors doors;
-      const auto storer = doors.Connect();
-      const auto adder = doors.Connect(2);
-      if (!upgraded) storer->enabled = replica::kRedisFeatures;
-      for (int i = 0; i < 60; ++i) {
-        if (!storer->is_busy()) {
-          storer->Say(row.store,
-                      [](const auto& said) { CHECK(said[0] == ':'); });
-        }
-        REQUIRE(adder->Do(absl::StrCat(row.add, i)) == ":1");
+    INFO(std::string(row.store));
+    Doors doors;
+    const auto storer = doors.Connect();
+    const auto adder = doors.Connect(2);
+    for (int i = 0; i < 60; ++i) {
+      if (!storer->is_busy()) {
+        storer->Say(row.store, [](const auto& said) { CHECK(said[0] == ':'); });
       }
-      doors.RunFor(absl::Seconds(1));
-      CHECK(adder->Do(row.size) == ":60");
+      REQUIRE(adder->Do(absl::StrCat(row.add, i)) == ":1");
     }
+    doors.RunFor(absl::Seconds(1));
+    CHECK(adder->Do(row.size) == ":60");
   }
 }
 
-TEST_CASE("Doors: a large set is updated in place, in one step or several") {
-  for (const bool upgraded : {true, false}) {
-    Doors doors;
-    const auto client = doors.Connect();
-    if (!upgraded) client->enabled = replica::kRedisFeatures;
-    doors.Fill("{a}", 1'500);
-    client->Do("expire {a} 99");
-    client->Do("sadd {b} m1 new");
-    CHECK(client->Do("sunionstore {a} {b} {a}") == ":1501");
-    CHECK(client->Do("ttl {a}") == ":-1");
-    client->Do("sadd {b} other");
-    client->Do("zunionstore {a}z 1 {a}");
-    client->Do("expire {a}z 99");
-    CHECK(client->Do("zinterstore {a}z 2 {b} {a}z") == ":2");
-    CHECK(client->Do("zrange {a}z 0 -1 withscores") ==
-          "*4 $2 m1 $1 2 $3 new $1 2");
-    CHECK(client->Do("ttl {a}z") == ":-1");
-    CHECK(client->Do("sdiffstore {a} {b} {a}") == ":1");
-    CHECK(client->Do("smembers {a}") == "*1 $5 other");
-  }
+TEST_CASE("Doors: a large set is updated in place") {
+  Doors doors;
+  const auto client = doors.Connect();
+  doors.Fill("{a}", 1'500);
+  client->Do("expire {a} 99");
+  client->Do("sadd {b} m1 new");
+  CHECK(client->Do("sunionstore {a} {b} {a}") == ":1501");
+  CHECK(client->Do("ttl {a}") == ":-1");
+  client->Do("sadd {b} other");
+  client->Do("zunionstore {a}z 1 {a}");
+  client->Do("expire {a}z 99");
+  CHECK(client->Do("zinterstore {a}z 2 {b} {a}z") == ":2");
+  CHECK(client->Do("zrange {a}z 0 -1 withscores") ==
+        "*4 $2 m1 $1 2 $3 new $1 2");
+  CHECK(client->Do("ttl {a}z") == ":-1");
+  CHECK(client->Do("sdiffstore {a} {b} {a}") == ":1");
+  CHECK(client->Do("smembers {a}") == "*1 $5 other");
 }
 
 TEST_CASE("Doors: WAIT counts the owners that have the writes") {

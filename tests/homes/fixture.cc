@@ -44,7 +44,6 @@ std::shared_ptr<const Placement> PlacementWith(size_t nodes, uint64_t epoch,
 sim::Plan PlanOf(const World::Setup& setup) {
   sim::Plan plan{setup.seed, sim::LanOptions(), {}};
   plan.options.nodes = static_cast<int64_t>(setup.nodes);
-  if (!setup.folds) plan.options.upgrade_us = sim::kNever / 1024;
   return plan;
 }
 

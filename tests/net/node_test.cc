@@ -191,8 +191,20 @@ TEST_CASE("Node: hello, status and listing answer") {
   CHECK(keys.back() == "k129");
 }
 
+// At all four nodes. The first vote leads to epoch 2.
+void AwaitEpoch(Cluster& cluster, uint64_t epoch) {
+  RunUntil(cluster.loop, [&] {
+    for (uint32_t i = 0; i < 4; ++i) {
+      if (!cluster.stored.contains(i) || cluster.stored[i].epoch() != epoch)
+        return false;
+    }
+    return true;
+  });
+}
+
 TEST_CASE("Node: who joins before the first write owns a part after a commit") {
   Cluster cluster(4, 3);
+  AwaitEpoch(cluster, 2);
   auto caller = cluster.Call(3);  // it serves though it owns nothing
   auto& scope = cluster.loop.wait_scope();
   const auto view = [&] {
@@ -228,13 +240,8 @@ TEST_CASE("Node: who joins before the first write owns a part after a commit") {
     deadline.Check();
     committed = administer(CommitPlan{staged->epoch});
   } while (!committed.ok());
-  CHECK(committed->epoch == 2);
-  RunUntil(cluster.loop, [&] {
-    for (uint32_t i = 0; i < 4; ++i) {
-      if (cluster.stored[i].epoch() != 2) return false;
-    }
-    return true;
-  });
+  CHECK(committed->epoch == 3);
+  AwaitEpoch(cluster, 3);
   uint32_t owned = 0;
   for (const ClusterMember& member : view().members) {
     CHECK(member.in_ring);
@@ -263,6 +270,7 @@ TEST_CASE("Node: who joins before the first write owns a part after a commit") {
 TEST_CASE(
     "Node: what is known of the cluster is stored when it changes alone") {
   Cluster cluster(4, 3);
+  AwaitEpoch(cluster, 2);
   const auto caller = cluster.Call(0);
   auto& scope = cluster.loop.wait_scope();
   const auto administer = [&](const ClusterAdmin& admin) {
@@ -290,7 +298,7 @@ TEST_CASE(
     deadline.Check();
     next = administer(CommitPlan{});
   } while (!next.ok());
-  CHECK(next->epoch == 3);
+  CHECK(next->epoch == 4);
   CHECK(cluster.stored_again == 0);
 }
 

@@ -113,7 +113,7 @@ TEST_CASE("PeerLinks: between regions frames leave compressed, in order") {
   CHECK(b.deltas[0] == "again");
 }
 
-void CheckNothingWaits(bool same_region) {
+TEST_CASE("PeerLinks: in one region, nothing waits") {
   EventLoop loop;
   End a, b;
   auto config = ConfigOf(0);
@@ -121,19 +121,13 @@ void CheckNothingWaits(bool same_region) {
   config.options.region_batch_delay = absl::InfiniteDuration();
   Open(loop, a, std::move(config));
   config = ConfigOf(1);
-  config.self.region = same_region ? "east" : "west";
-  if (!same_region) config.self.features = {};
+  config.self.region = "east";
   Open(loop, b, std::move(config));
   Introduce(a, b, 1);
   RunUntil(loop, [&] { return a.links->up(Id(1)) && b.links->up(Id(0)); });
   a.links->Send(Id(1), Frame("one"));
   RunUntil(loop, [&] { return b.deltas.size() == 1; });
   CHECK(a.links->stats(Id(1)).bytes_sent >= a.links->stats(Id(1)).bytes_queued);
-}
-
-TEST_CASE("PeerLinks: in one region, and to who cannot expand, nothing waits") {
-  CheckNothingWaits(/*same_region=*/true);
-  CheckNothingWaits(/*same_region=*/false);
 }
 
 TEST_CASE("PeerLinks: a node that restarts is down, then up again") {
@@ -454,7 +448,7 @@ TEST_CASE("PeerLinks: strangers decide neither what is logged nor how much" *
   CHECK(a.Logged("refused a connection from node \"b\\n2026"));
 }
 
-TEST_CASE("PeerLinks: who knows no rights is told so once there are any") {
+TEST_CASE("PeerLinks: a node that lacks an enabled feature is told so") {
   EventLoop loop;
   End a, b;
   Open(loop, a, ConfigOf(0));
@@ -463,9 +457,7 @@ TEST_CASE("PeerLinks: who knows no rights is told so once there are any") {
   Open(loop, b, std::move(old));
   Introduce(a, b, 1);
   RunUntil(loop, [&] { return a.links->up(Id(1)) && b.links->up(Id(0)); });
-  CHECK_FALSE(a.links->knows(Id(1)).Has(replica::Feature::kPermissions));
-  CHECK(b.links->knows(Id(0)).Has(replica::Feature::kPermissions));
-  a.links->Require({replica::Feature::kPermissions});
+  a.links->Require({replica::Feature::kProtocol5});
   b.links.reset();
   RunUntil(loop, [&] { return !a.links->up(Id(1)); });
   old = ConfigOf(1);
@@ -475,6 +467,19 @@ TEST_CASE("PeerLinks: who knows no rights is told so once there are any") {
   for (const End* const end : {&a, &b}) {
     RunUntil(loop, [&] { return end->Logged("earlier release"); });
   }
+  CHECK_FALSE(a.links->up(Id(1)));
+}
+
+TEST_CASE(
+    "PeerLinks: a node before release 0.4.0 is refused, with the remedy") {
+  EventLoop loop;
+  End a, b;
+  Open(loop, a, ConfigOf(0));
+  PeerLinks::Config old = ConfigOf(1);
+  old.self.is_too_old = true;
+  Open(loop, b, std::move(old));
+  Introduce(a, b, 1);
+  RunUntil(loop, [&] { return a.Logged("stop all nodes, then upgrade"); });
   CHECK_FALSE(a.links->up(Id(1)));
 }
 
@@ -494,7 +499,6 @@ TEST_CASE("PeerLinks: a peer is up once both connections are to one process") {
   b.DialAs(crdt::ActorId{2}, a);
   RunUntil(loop, [&] { return a.links->up(Id(1)); });
   CHECK(a.links->incarnation(Id(1)) == crdt::ActorId{2});
-  CHECK(a.links->knows(Id(1)).Has(replica::Feature::kActorRetirement));
   CHECK(a.events == std::vector<std::string>{"up b"});
 }
 

@@ -110,7 +110,7 @@ def check(options: argparse.Namespace, directory: str) -> None:
         run("cmake", "--install", os.path.abspath(options.installed),
             "--component", "client", "--prefix", prefix, directory=directory)
         # A program that asks for an earlier release accepts this one.
-        cmake = FETCH.sub("find_package(dovetail 0.1 REQUIRED)\n", cmake)
+        cmake = FETCH.sub("find_package(dovetail 0.4 REQUIRED)\n", cmake)
     shop = os.path.join(directory, "shop")
     os.mkdir(shop)
     with LoneNode(options.bin, os.path.join(directory, "data"),

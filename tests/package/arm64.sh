@@ -25,6 +25,7 @@ if [[ ! -d $sysroot ]]; then
 fi
 
 ARM64_SYSROOT=$sysroot cmake --preset demo -B "$build" --log-level=WARNING \
+  -DCMAKE_CXX_COMPILER=clang++-22 \
   --toolchain "$PWD/tests/package/arm64.cmake"
 ARM64_SYSROOT=$sysroot python3 -B src/build_progress.py \
   cmake --build "$build" -j "$(nproc)" --target dovetaild dovetail "${units[@]}"

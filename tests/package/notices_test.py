@@ -15,9 +15,9 @@ import build_wheel  # noqa: E402
 
 LAYERS = ("crdt", "replica", "net", "src")
 OWN = {*LAYERS, "dovetail", "dovetail.h", "dovetail_edge.h"}
-SHARED = {"Python.h", "absl", "benchmark", "capnp", "cjose", "csv.h", "kj",
-          "lua.hpp", "mpack.h", "openssl", "prometheus", "re2", "spdlog",
-          "zstd.h", "zstd_errors.h"}
+SHARED = {"Python.h", "absl", "benchmark", "capnp", "cjose", "csv.h", "curl",
+          "kj", "lua.hpp", "mpack.h", "openssl", "prometheus", "re2",
+          "spdlog", "zstd.h", "zstd_errors.h"}
 SYSTEM = {"arpa", "dirent.h", "fcntl.h", "grp.h", "iconv.h", "ifaddrs.h",
           "linux", "netdb.h", "netinet", "nmmintrin.h", "poll.h", "pthread.h",
           "pwd.h", "sched.h", "semaphore.h", "signal.h", "spawn.h", "stdbool.h",

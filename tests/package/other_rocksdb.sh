@@ -16,7 +16,7 @@ units=(replica_storage_tests replica_adapter_tests replica_space_tests)
 mkdir -p "$build/allocator"
 ln -sf "$(c++ -print-file-name=libjemalloc.so.2)" "$build/allocator/"
 cmake --preset demo --fresh -B "$build" --log-level=WARNING \
-  -DRocksDB_ROOT="$prefix" -DDOVETAIL_UNTESTED_ROCKSDB=ON \
+  -DRocksDB_ROOT="$prefix" -DDOVETAIL_UNTESTED_ROCKSDB=ON -DDOVETAIL_WERROR=OFF \
   -DCMAKE_EXE_LINKER_FLAGS="-L$prefix/lib -Wl,-rpath,$build/allocator:$prefix/lib"
 found=$(sed -n 's/^RocksDB_DIR:[A-Z]*=//p' "$build/CMakeCache.txt")
 if [[ $found != "$prefix"/* ]]; then

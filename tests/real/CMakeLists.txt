@@ -19,7 +19,7 @@ add_dependencies(process_programs region_load import_load)
 full_tier(import_load)
 
 process_test("real: kills and pauses lose nothing and make nothing up"
-             kill_loop.py STORAGE --seconds 15)
+             kill_loop.py GCC STORAGE --seconds 15)
 process_test("real: a full disk stops writes at its node and nothing else"
              disk_full_test.py STORAGE)
 process_test("real: nothing is acknowledged by a sync that failed"
@@ -53,7 +53,7 @@ process_test("real: a backup has every key during a drain, and with a lagging so
 process_test("real: backups during random ring changes fail clearly or restore every key"
              backup_coverage_test.py FULL generated)
 process_test("real: backups are fetched, listed, verified, pruned and restored"
-             repository_test.py commands admin_only)
+             repository_test.py GCC commands admin_only)
 process_test("real: the backups of several nodes can share a directory"
              repository_test.py FULL shared_directory directory_of_backups)
 process_test("real: a backup is incremental, and can be killed at any point"
@@ -61,7 +61,7 @@ process_test("real: a backup is incremental, and can be killed at any point"
 process_test("real: accidents with backups and copied volumes lose nothing"
              backup_accidents_test.py FULL)
 process_test("real: a restore keeps objects whose TTL was extended"
-             ttl_safety_test.py restore)
+             ttl_safety_test.py FULL restore)
 process_test("real: other restores keep such objects too, and say so"
              ttl_safety_test.py FULL newer_writes restore_by_node messages)
 process_test("real: a write to an empty disk survives an earlier expiry time"
@@ -175,10 +175,10 @@ process_test("real: votes admit new disks, and a lost majority can be overruled"
              autopilot_test.py lost_disks)
 process_test("real: an undecided vote, and votes beside the previous release"
              autopilot_test.py FULL undecided previous)
-process_test("real: votes beside 0.2.0"
-             autopilot_test.py OLDER first_with_votes)
-process_test("real: votes after an upgrade from 0.1.1"
-             autopilot_test.py OLDER before_votes)
+process_test("real: an isolated node cannot commit the removal of the others"
+             minority_test.py isolated_commit)
+process_test("real: a wiped node that is alone takes no document"
+             minority_test.py wiped_and_alone)
 process_test("real: the autopilot's demo ends with three copies of every write"
              ../demo/grow_demo.py FULL)
 process_test("real: the regions demo fails no request and keeps data near"

@@ -46,6 +46,7 @@ def bulk_changes(site):
 
 def without_tls(site):
     site.flags = "--redis-flush true"
+    site.with_redis = True
     site.found("a")
     site.run("a", "register write b k v")
     site.run("a", "backup create x --to repo")
@@ -75,6 +76,7 @@ def quiet_log(site):
 def audited_buckets(site):
     http = site.address("a", "http")
     site.flags = f"--http-listen {http}"
+    site.with_redis = True
     site.found("a")
     redis = bulk.redis(site, "a")
     site.run("a", "bucket create d --audit everything", status=2)

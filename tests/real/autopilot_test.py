@@ -34,8 +34,7 @@ def commands(site):
             ("autopilot on --dead-after 10ms", "must be from 1s", 1),
             ("autopilot on --disk-max 0", "range", 2),
             ("drain c", "autopilot is off", 1),
-            ("replicas 2", "enable-votes", 1),
-            ("autopilot --json", '"votes":false', 0)):
+            ("autopilot --json", '"votes":true', 0)):
         site.run("a", f"cluster {command}", says, status)
     site.run("a", ON, "excluded until .*: d")
     site.run("a", "cluster drain x", "unknown node x", 1)
@@ -64,7 +63,6 @@ def commands(site):
 def lost_disks(site):
     site.found("a", "b", "c")
     site.write_keys("a", "v")
-    site.run("a", "cluster enable-votes", "votes are enabled")
     ways = (("b/db", ""), ("b", site.join("a")), ("b", site.members("abc")))
     for epoch, (erased, flags) in enumerate(ways, 3):
         site.kill("b")
@@ -90,7 +88,6 @@ def lost_disks(site):
 
 def undecided(site):
     site.found("a", "b")
-    site.run("a", "cluster enable-votes")
     os.mkdir("b/VOTES.new")  # it cannot store a vote
     site.run("a", "cluster weight b 50")
     site.run("a", "cluster commit --force", "undecided after 10s", 4)
@@ -115,7 +112,7 @@ def package_settings(site):
     site.found("x")
     site.start("y", f"--autopilot true {site.join('x')}")
     site.soon("y", "cluster status", "x +alive")
-    site.run("y", "cluster autopilot --json", '"votes":false')
+    site.run("y", "cluster autopilot", "autopilot: off")
 
 
 def backups(site):
@@ -127,8 +124,8 @@ def backups(site):
     for machine in "ab":
         site.run(machine, "backup restore backups/a/x")
         site.require_keys(machine, "v")
-    site.run("a", "cluster status", "epoch 2 with 1 members")
-    site.run("b", "cluster autopilot --json", '"votes":false')
+    site.run("a", "cluster status", "with 1 members")
+    site.run("b", "cluster autopilot", "autopilot: off")
 
 
 def dead_drain(site):
@@ -138,9 +135,9 @@ def dead_drain(site):
     site.run("a", "cluster drain d --wait", "d has left .* unreachable", 4)
 
 
-def previous(site, release=previous_release.PREVIOUS):
+def previous(site):
     """Nodes of two releases vote together, and admit a node of each."""
-    old, new = previous_release.binaries(release), site.binaries
+    old, new = previous_release.binaries(), site.binaries
     site.binaries = old
     site.found("a", "b")
     site.write_keys("a", "v")
@@ -157,40 +154,6 @@ def previous(site, release=previous_release.PREVIOUS):
         site.require_keys(seed, "v", f"--r all {STRICT}")
 
 
-def first_with_votes(site):
-    previous(site, "0.2.0")
-
-
-def before_votes(site):
-    """A cluster that 0.1.1 left with one copy of each key."""
-    old, new = previous_release.binaries("0.1.1"), site.binaries
-    site.binaries = old
-    site.start("a")
-    site.grow("a", "b", "c")
-    site.settle("a")
-    site.write_keys("a", "v")
-    site.binaries = new
-    for machine in "abc":
-        site.run("a", ON, status=1)
-        site.kill(machine)
-        site.start(machine)
-    site.soon("a", "cluster upgrade finish")
-    site.soon("a", ON)
-    site.run("a", "cluster replicas 3")
-    site.binaries = old
-    site.run("a", "cluster status", "1 owners each")
-    site.commit("a")
-    site.soon("b", "cluster status", "3 owners each")
-    site.require_keys("b", "v", STRICT)
-    site.start("d", site.join("a"))
-    harness.wait_until(lambda: "d runs an earlier release" in site.log("a"),
-                       "the old node to be refused")
-    site.settle("a")
-    site.kill("a", "b")
-    site.require_keys("c", "v")
-
-
 if __name__ == "__main__":
     sys.exit(by_hand.main(__doc__, commands, lost_disks, undecided,
-                          package_settings, backups, dead_drain, previous,
-                          first_with_votes, before_votes))
+                          package_settings, backups, dead_drain, previous))

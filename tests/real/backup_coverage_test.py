@@ -51,7 +51,7 @@ def all_replaced(site):
         site.soon("a", f"cluster replace {old} {new}")
     site.commit("a")
     for machine in "abcdef":
-        site.soon(machine, "cluster status", "epoch 2")
+        site.soon(machine, "cluster status", "epoch 3")
     made, = site.ask("d", "backup create whole")
     bulk.require_same(bulk.restored(site, paths(made)), wanted, "on the nodes")
     site.run("d", "backup create whole --to repo")
@@ -172,8 +172,6 @@ def generated(site):
     site.flags = "--transfer-mb-per-second 1"
     members = list("abcd")
     populate(site, members, 20_000)
-    if chance.random() < 0.5:
-        site.soon("a", "cluster enable-votes")
     rounds, good = site.options.rounds, collections.Counter()
     for i, (change, paused, down) in zip(range(rounds), schedule(chance)):
         name, first = f"round{i}", members[0]

@@ -118,7 +118,7 @@ def await_unreachable(site, machine, others):
 
 
 def redis(site, machine):
-    site.soon(machine, "cluster enable-redis")
+    """The site must have started it `with_redis`."""
     client = wire.Client(site.ports[machine, "redis"])
     harness.wait_until(lambda: client.call("exists", *range(99))[:1] == b":",
                        "leaseholders")

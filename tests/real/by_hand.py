@@ -12,7 +12,7 @@ import subprocess
 import time
 
 import harness
-from cluster import free_port
+from cluster import free_port, is_founded
 
 
 def json_lines(text):
@@ -21,12 +21,13 @@ def json_lines(text):
 
 
 class Site:
-    """A machine is a name, with three ports, a data directory and a log."""
+    """A machine is a name, with ports, a data directory and a log."""
 
     def __init__(self, binaries, options=None):
         self.binaries = binaries
         self.options = options
         self.flags = ""  # for every node
+        self.with_redis = False  # whether nodes start with a Redis port
         taken = set()
         self.ports = collections.defaultdict(lambda: free_port(taken))
         self.processes = {}
@@ -55,8 +56,9 @@ class Site:
                  f"--data-dir {machine} --backup-dir backups/{machine} "
                  f"--request-timeout-ms 30000 --listen {self.address(machine)} "
                  f"--peer-listen {self.address(machine, 'peer')} "
-                 f"--redis-listen {self.address(machine, 'redis')} "
                  f"{self.flags} {flags}")
+        if self.with_redis:
+            words += f" --redis-listen {self.address(machine, 'redis')}"
         with open(f"{machine}.log", "wb") as log:
             self.processes[machine] = subprocess.Popen(
                 [os.path.join(self.binaries, "dovetaild"), *words.split()],
@@ -68,9 +70,19 @@ class Site:
     def found(self, *machines):
         for machine in machines:
             self.start(machine, self.members(machines) * (len(machines) > 1))
+        self.await_founding(*machines)
+
+    def await_founding(self, *machines):
+        """Until the first vote is over, and Redis support enabled if wanted."""
+        def is_ready(machine):
+            done = self.attempt(machine, "cluster status --json")
+            return any(is_founded(view) and view["redis"] >= self.with_redis
+                       for view in json_lines(done.stdout)
+                       if done.returncode == 0)
+
         for machine in machines:
-            self.soon(machine, "cluster status --json",
-                      r'"pending_features":\[\]')
+            harness.wait_until(lambda: is_ready(machine),
+                               f"the founding at {machine}")
             self.soon(machine, "set read b k --r all --quorums strict")
 
     def grow(self, first, *others):
@@ -79,9 +91,19 @@ class Site:
             self.soon(first, f"cluster join {machine[0]}")
         self.commit(first)
 
-    def commit(self, machine):
-        plan = json.loads(self.run(machine, "cluster plan --json"))
-        return self.soon(machine, f"cluster commit --epoch {plan['epoch']}")
+    def commit(self, machine, flags=""):
+        """The members also vote by themselves, on a first ring or a new disk,
+        so each attempt reads the plan again."""
+        def command():
+            plan = json.loads(self.run(machine, "cluster plan --json"))
+            return f"cluster commit --epoch {plan['epoch']} {flags}"
+
+        with contextlib.suppress(harness.Wrong):
+            harness.wait_until(
+                lambda: self.attempt(machine, command()).returncode == 0,
+                "the commit", 45)
+            return
+        self.run(machine, command())
 
     def settle(self, machine):
         self.soon(machine, "cluster transfers", "nothing is on its way")

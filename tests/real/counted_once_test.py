@@ -184,8 +184,6 @@ def member_is_down(site):
 def member_is_out(site):
     """It is no longer listed as a member, but can still return."""
     site.found(*"abcd")
-    site.run("a", "cluster enable-votes")
-    site.settle("a")
     site.kill(*"abd")
     for key in bulk.keys(8):  # c owns only some of them
         site.soon("c", f"string add b {key} 100 --w 1")

@@ -66,7 +66,6 @@ def redis_leases(binaries: str, directory: str) -> None:
     for node, port in zip(cluster.nodes, ports):
         node.environment["DOVETAILD_REDIS_LISTEN"] = f"127.0.0.1:{port}"
     with cluster, concurrent.futures.ThreadPoolExecutor(len(names)) as pool:
-        cluster.ask("cluster enable-redis", cluster.nodes[0])
         harness.wait_until(
             lambda: all(cluster.view(node)["redis"] for node in cluster.nodes),
             "every node to enable Redis")
@@ -95,7 +94,7 @@ class Outage:
 
     def is_idle(self) -> bool:
         state = self.cluster.ask("cluster autopilot", self.a1)
-        return state["votes"] and not state["next"] and not state["reason"]
+        return not state["next"] and not state["reason"]
 
     def restart(self) -> None:
         self.cluster.launch(self.a2)

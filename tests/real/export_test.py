@@ -138,6 +138,7 @@ def test(options: argparse.Namespace, directory: str) -> list[str]:
             cluster.launch(node)
         for node in cluster.nodes:
             cluster.wait_ready(node)
+        cluster.wait_until_founded()
         cluster.run(["bucket", "create", BUCKET, "--ttl", "1d"], first)
         for _ in range(2):  # a second time changes nothing
             execute(cluster, exported)

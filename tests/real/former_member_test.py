@@ -28,7 +28,6 @@ def send(site, machines, number):
 
 
 def remove_and_return(site, kept, removed, commit_flags, write_flags):
-    site.soon("a", "cluster enable-votes")
     bulk.execute(site, removed[0], counters("add", amount=5))
     bulk.await_empty_logs(site, kept + removed)
     send(site, removed, signal.SIGSTOP)
@@ -64,6 +63,7 @@ def region(site):
                        for i, machine in enumerate("abcdef"))
     for machine in "abcdef":
         site.start(machine, members)
+    site.await_founding(*"abcdef")
     remove_and_return(site, "abc", "def", "--without-vote",
                       "--w local_quorum --quorums strict --durability fsync")
 

@@ -178,8 +178,9 @@ def nothing_moves(cluster):
 
 
 def ring_is_everywhere(cluster, epoch):
+    """Or a later one: another vote follows once leavers have handed off."""
     harness.wait_until(
-        lambda: all(cluster.view(n)["epoch"] == epoch for n in cluster.nodes),
+        lambda: all(cluster.view(n)["epoch"] >= epoch for n in cluster.nodes),
         f"epoch {epoch} at all nodes", SECONDS_MAX)
 
 
@@ -239,14 +240,14 @@ class Run:
         began = time.monotonic()
         commit(cluster, cluster.nodes[0])
         # Data moves from now on; with little of it, not for long.
-        harness.wait_until(lambda: cluster.view(victim)["epoch"] == 2,
+        harness.wait_until(lambda: cluster.view(victim)["epoch"] == 3,
                            "the new ring", SECONDS_MAX)
         restart(cluster, victim)
         print(f"  {victim.name} is back; waited for: {waiting_for(cluster)}",
               flush=True)
         delete_some(cluster, (i for i in range(self.options.objects)
                               if deleted(i) and i % DELETED_BEFORE_OF))
-        ring_is_everywhere(cluster, 2)
+        ring_is_everywhere(cluster, 3)
         self.settled()
         self.window(f"three to six, {victim.name} killed", began)
         owned = [m["partitions"] for m in cluster.view(victim)["members"]]
@@ -256,6 +257,7 @@ class Run:
         victim = self.random.choice(self.cluster.nodes)
         began = time.monotonic()
         restart(self.cluster, victim, wiped=True)
+        ring_is_everywhere(self.cluster, 4)  # it admits the new disk
         # It is filled like any replica that lacks what others have.
         wait_long("the empty disk is filled", self.options.seconds_max,
                   lambda: nothing_moves(self.cluster) and not self.hollow())
@@ -279,7 +281,7 @@ class Run:
             cluster.run(["cluster", "leave", node.name], stays)
         began = time.monotonic()
         commit(cluster, stays)
-        ring_is_everywhere(cluster, 3)
+        ring_is_everywhere(cluster, 5)
         self.settled()
         names = " and ".join(node.name for node in leavers)
         self.window(f"six to four, {names} leave", began)

@@ -39,7 +39,7 @@ def commit(cluster, node, *arguments):
     def committed():
         done = cluster.run(["cluster", "commit", *arguments], node, check=False)
         # What moved last has not been told to all yet.
-        later = ("did not yet report", "still moving")
+        later = ("still moving", "wait for them")
         harness.require(done.returncode == 0 or
                         any(text in done.stderr for text in later),
                         f"commit: {done.stderr}")
@@ -76,10 +76,10 @@ def grow(cluster):
             ["cluster", "plan", "--json"], cluster.nodes[0]).stdout)),
         "the plan to reach a", SECONDS_MAX)
 
-    commit(cluster, cluster.nodes[0], "--epoch", "1")
+    commit(cluster, cluster.nodes[0], "--epoch", "2")
     for node in cluster.nodes:
-        harness.wait_until(lambda: cluster.view(node)["epoch"] == 2,
-                           f"epoch 2 at {node.name}", SECONDS_MAX)
+        harness.wait_until(lambda: cluster.view(node)["epoch"] == 3,
+                           f"epoch 3 at {node.name}", SECONDS_MAX)
     owned = [m["partitions"] for m in cluster.view(e)["members"]]
     harness.require(sum(owned) == 3 * 16 and min(owned) > 0,
                     f"partitions owned: {owned}")

@@ -18,8 +18,11 @@ ADDRESSES = ("same", "new")
 
 
 def ring_of(site, machine):
+    """Not its epoch, which the vote on a member's new disk advances."""
     status = json.loads(site.soon(machine, "cluster status --json"))
-    return status["epoch"], status.get("origin")
+    members = {it["id"] for it in status["members"] if it["member"]}
+    owners = site.ask(machine, "cluster ring")[0]["partitions"]
+    return status.get("origin"), members, owners
 
 
 def prepare_disk(machine, disk):
@@ -144,11 +147,13 @@ def two_owners_lost(site):
     awaited = "previous owners that are down: b, c"
     site.soon("a", "cluster plan", awaited)
     site.run("a", "cluster plan", "warning: b is unreachable, so this plan")
-    site.commit("a")
+    site.run("a", "cluster commit", "needs 2 of 3", 1)
+    site.commit("a", "--without-vote")
     site.soon("a", "cluster transfers", awaited)
     for lost in "bc":
         site.run("a", f"cluster remove {lost}")
-    site.commit("a")
+    site.run("a", "cluster commit", f"{awaited}.*with --force", 1)
+    site.commit("a", "--force")
     site.settle("a")
     site.require_keys("d", "v", "--r 2 --quorums strict")
     harness.wait_until(

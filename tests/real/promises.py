@@ -235,9 +235,6 @@ class Stage(contextlib.ExitStack):
         if self.cluster is None:
             self.create(*arguments, **given)
         self.enter_context(self.cluster)
-        harness.wait_until(
-            lambda: not any(self.cluster.view(node)["pending_features"]
-                            for node in self.nodes), "the default features")
         self.await_whole()
         return self.nodes
 

@@ -62,6 +62,7 @@ def await_refusals(site, machine, bucket):
 
 def quota(site):
     site.flags = "--redis-flush true"
+    site.with_redis = True
     site.found(*"abc")
     client = removals.prepare(site)
     site.run("a", "bucket create b --quota lots", status=2)
@@ -138,6 +139,7 @@ def restart(site):
 def refusals(site):
     """What a client asks for in vain is no fault of the cluster."""
     site.flags = f"--metrics-listen {site.address('a', 'metrics')}"
+    site.with_redis = True
     site.found("a")
     client = bulk.redis(site, "a")
     site.run("a", "bucket create small --value-bytes-max 1")

@@ -104,7 +104,7 @@ def play(options: argparse.Namespace, directory: str) -> Iterator[str]:
             for node in cluster.nodes]
         for load in loads:
             load.start()
-        cluster.enable()
+        cluster.wait_for_redis()
         over = threading.Event()
         with ThreadPoolExecutor(len(cluster.nodes) + 3) as pool:
             browsers = [pool.submit(browse, cluster.nodes[0], query, over)

@@ -58,8 +58,8 @@ def rollback(site):
 
 def redis_database(site):
     """Its writes have no operation IDs, and each must still count once."""
+    site.with_redis = True
     limited, _ = prepare(site)
-    site.soon("a", "cluster enable-redis")
     bulk.execute(site, "a", (
         bulk.on(key, "string", "add", "redis:0", amount=7) for key in KEYS))
     site.run("a", "backup create y --to repo")

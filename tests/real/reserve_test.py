@@ -158,6 +158,7 @@ def blocks_evictions(site):
         for machine in "abc":
             site.start(machine, f"{site.members('abc')} --metrics-listen "
                        + site.address(machine, "metrics"))
+        site.await_founding(*"abc")
         require_probes(200, 200, 200)
         make_full(site, "c")
         require_probes(200, 200, 503)
@@ -169,6 +170,7 @@ def blocks_evictions(site):
 
 
 def every_removal(site):
+    site.with_redis = True
     with small_disks(site, "abc"):
         site.found(*"abc")
         client = removals.prepare(site)

@@ -175,6 +175,7 @@ def missing_permissions(site):
 
 
 def redis_keys(site):
+    site.with_redis = True
     site.found("a")
     client = bulk.redis(site, "a")
     client.call("hset", "k", "f", "v")

@@ -9,9 +9,7 @@ def found(site, machines, flags=""):
     for machine in machines:
         site.start(machine, f"--identity prod-ca/{machine}.pem {flags} "
                    + site.members(machines) * (len(machines) > 1))
-    for machine in machines:
-        site.soon(machine, "cluster status --json", r'"pending_features":\[\]')
-        site.soon(machine, "set read b k --r all --quorums strict")
+    site.await_founding(*machines)
 
 
 def client(site, name, *grants):

@@ -80,6 +80,7 @@ def load(site, machine, size, redis=False):
 def require_space_back(site, cases):
     """Each case has a node of its own, so that they wait together."""
     site.flags = "--redis-flush true --replicas 1"
+    site.with_redis = True
     machines = {f"{way.__name__}-{size}": (way, size) for way, size in cases}
     names = {machine: load(site, machine, size, way is flushdb)
              for machine, (way, size) in machines.items()}

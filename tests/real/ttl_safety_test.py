@@ -249,7 +249,7 @@ def restore_by_node(site):
 
 
 def empty_disk(site):
-    """A node that has lost its disk knows no features until it meets a peer."""
+    """A node that has lost its disk knows no settings until it meets a peer."""
     site.found(*"abc")
     passes = write_with_ttl(site, ["k"], SLOWNESS * 2)
     site.kill(*"abc")

@@ -280,6 +280,7 @@ def emptied_objects(site):
 
 
 def redis_keys(site):
+    site.with_redis = True
     site.flags = "--redis-flush true"
     site.found(*"abc")
     client = bulk.redis(site, "a")

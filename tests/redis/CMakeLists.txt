@@ -7,11 +7,15 @@ dovetail_test(redis_tests
 process_test("redis: random commands are answered as redis-server does"
              oracle_test.py FULL --commands 30000 --seed 296912271)
 process_test("redis: scripts compute what they do in redis-server"
-             scripts_test.py --seed 1)
+             scripts_test.py GCC --seed 1)
 process_test("redis: limits, disconnects and other clients tear nothing"
              atomicity_test.py)
 process_test("redis: clients get in by certificate, and do what was granted"
              clients_test.py TIMED)
+process_test("redis: a new cluster with a Redis port needs no command"
+             enabling_test.py new_cluster)
+process_test("redis: objects in a database's bucket block the port until they go"
+             enabling_test.py blocked)
 process_test("redis: clients get in by password, and strangers do not"
              passwords_test.py)
 process_test("redis: clients of Redis Cluster find their nodes"

@@ -183,7 +183,7 @@ def play(options, directory):
         settings=f'{harness.PATIENT_SETTINGS}\nmetrics_listen = "{metrics}"')
     node = cluster.nodes[0]
     with cluster:
-        cluster.enable()
+        cluster.wait_for_redis()
         cluster.run("bucket create redis:1 --value-bytes-max 10".split(), node)
         for part in (disconnects, limits, stores, order, long_ranges):
             findings = list(part(lambda: cluster.client(node)))

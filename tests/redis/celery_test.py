@@ -61,7 +61,7 @@ def play(options: "harness.argparse.Namespace", directory: str
         return len(set(jobs_done(directory)))
 
     with RedisCluster(options.bin, directory, receipts=True) as cluster:
-        cluster.enable()
+        cluster.wait_for_redis()
         killed, restarted, stays = owners_of_queue(cluster)
         began = time.monotonic()
         worker = start(["-m", "celery", "-A", "celery_jobs", "worker", "--pool",

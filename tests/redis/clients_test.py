@@ -55,19 +55,6 @@ def says(cluster: RedisCluster, text: str, *arguments: str) -> None:
         time.sleep(0.1)
 
 
-def open_cluster(cluster: RedisCluster) -> None:
-    a, _, c = cluster.nodes
-    cluster.client(a).expect(b"-ERR this cluster is not open", "get", "k")
-    cluster.run(["set", "add", "redis:7", "old", "x", "--w", "all"], a)
-    says(cluster, "bucket redis:7 holds objects", "cluster", "enable-redis")
-    cluster.run(["delete", "redis:7", "old", "set", "--w", "all"], a)
-    cluster.kill(c)
-    says(cluster, "node c cannot be reached", "cluster", "enable-redis")
-    cluster.launch(c)
-    cluster.wait_ready(c)
-    cluster.enable()
-
-
 def use_both_ports(cluster: RedisCluster) -> None:
     client = cluster.client(cluster.nodes[1])
     client.expect(b"+OK", "set", "n", 5)
@@ -185,7 +172,7 @@ def run_real_clients(cluster: RedisCluster) -> None:
 def play(options: "harness.argparse.Namespace", directory: str
          ) -> Iterator[str]:
     with RedisCluster(options.bin, directory, secured=True) as cluster:
-        open_cluster(cluster)
+        cluster.wait_for_redis()
         use_both_ports(cluster)
         use_ordered_types(cluster)
         hold_to_rights(cluster)

@@ -71,7 +71,7 @@ def test(options, directory):
                            f"the memory of {name} is freed", 70)
 
     with cluster:
-        cluster.enable()
+        cluster.wait_for_redis()
         check("HTTP", memory)
         for name, visit in visits(cluster, directory).items():
             check(name, visit)

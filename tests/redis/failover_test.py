@@ -108,7 +108,7 @@ def judge(cluster: RedisCluster, clients: list[Counting]) -> Iterator[str]:
 def play(options: "harness.argparse.Namespace", directory: str
          ) -> Iterator[str]:
     with RedisCluster(options.bin, directory, secured=True) as cluster:
-        cluster.enable()
+        cluster.wait_for_redis()
         clients = [Counting(cluster, node) for node in cluster.nodes]
         for client in clients:
             client.start()

@@ -35,7 +35,7 @@ def play(options: "harness.argparse.Namespace", directory: str
     full = cluster.nodes[0]
     disks.mount_small_disk(full.data)
     with cluster:
-        cluster.enable([full])
+        cluster.wait_for_redis([full])
         client = cluster.client(full)
         values = {}
 

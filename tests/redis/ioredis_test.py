@@ -33,7 +33,7 @@ def has_package() -> bool:
 def play(options: "harness.argparse.Namespace", directory: str
          ) -> Iterator[str]:
     with RedisCluster(options.bin, directory) as cluster:
-        cluster.enable()
+        cluster.wait_for_redis()
         done = subprocess.run(
             ["node", os.path.join(HERE, "ioredis_program.js"),
              *(str(cluster.port(node)) for node in cluster.nodes[:2])],

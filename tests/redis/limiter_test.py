@@ -25,7 +25,7 @@ def count_rows(cluster: RedisCluster) -> int:
 def play(options: "harness.argparse.Namespace", directory: str
          ) -> Iterator[str]:
     with RedisCluster(options.bin, directory) as cluster:
-        cluster.enable()
+        cluster.wait_for_redis()
         clients = [cluster.client(node) for node in cluster.nodes[:2]]
         for first in range(0, options.keys, AT_ONCE):
             for client in clients:

@@ -136,7 +136,7 @@ def play(options: "harness.argparse.Namespace", directory: str
          ) -> Iterator[str]:
     with RedisCluster(options.bin, directory,
                       settings=harness.PATIENT_SETTINGS) as cluster:
-        cluster.enable()
+        cluster.wait_for_redis()
         client = cluster.client(cluster.nodes[0])
         use_large_set(client, options.members)
         use_large_values(client)

@@ -16,8 +16,8 @@ import by_hand
 
 
 def clients_of(site, machines):
+    site.with_redis = True
     site.found(*machines)
-    site.soon(machines[0], "cluster enable-redis")
     clients = [Client(site.ports[machine, "redis"]) for machine in machines]
     for client in clients:
         harness.wait_until(

@@ -126,7 +126,7 @@ def play(options: "harness.argparse.Namespace", directory: str
          ) -> Iterator[str]:
     with RedisCluster(options.bin, directory,
                       receipts=options.receipts) as cluster:
-        cluster.enable()
+        cluster.wait_for_redis()
         with redis_server(cluster) as port:
             yield from compare_all(cluster, port, options.seed,
                                    options.commands)

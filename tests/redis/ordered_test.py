@@ -169,7 +169,7 @@ def play(options: "harness.argparse.Namespace", directory: str
          ) -> Iterator[str]:
     with RedisCluster(options.bin, directory,
                       settings=harness.PATIENT_SETTINGS) as cluster:
-        cluster.enable()
+        cluster.wait_for_redis()
         for kind in COMMANDS:
             yield from use_large_key(cluster.client(cluster.nodes[0]), kind,
                                      options.members)

@@ -1,11 +1,13 @@
 #include "src/redis/state/passwords.h"
 
 #include <doctest/doctest.h>
+#include <sys/stat.h>
 
 #include <string>
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "tests/client/scratch_folder.h"
 
 namespace dovetail::redis {
 namespace {
@@ -15,9 +17,12 @@ constexpr char kOfJobs[] = "with blanks # and more";
 
 TEST_CASE("Passwords: a file is read as editors save it") {
   for (const char* end : {"\n", "\r\n", "\r"}) {
-    const auto passwords = Passwords::Parse(
-        absl::StrCat("\xef\xbb\xbf# the shop", end, end, " web\t", kOfWeb, " ",
-                     end, "jobs  ", kOfJobs));
+    const ScratchFolder folder;
+    const std::string file = folder.Put(
+        "passwords", absl::StrCat("\xef\xbb\xbf# the shop", end, end, " web\t",
+                                  kOfWeb, " ", end, "jobs  ", kOfJobs));
+    REQUIRE(::chmod(file.c_str(), 0600) == 0);
+    const auto passwords = Passwords::Read(file);
     REQUIRE(passwords.ok());
     CHECK(passwords->Find("web", kOfWeb).value().name == "web");
     CHECK(passwords->Find("default", kOfJobs).value().name == "jobs");

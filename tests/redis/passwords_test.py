@@ -97,7 +97,7 @@ def play(options: "harness.argparse.Namespace", directory: str
     with RedisCluster(options.bin, directory, names=("a",), secured=True,
                       settings=f'redis_password_file = "{path}"') as cluster:
         node = cluster.nodes[0]
-        cluster.enable()
+        cluster.wait_for_redis()
         silent, web, jobs = (connect(cluster) for _ in range(3))
         hold_to_rights(cluster, web, jobs)
         keep_strangers_out(cluster)

@@ -12,9 +12,9 @@ import by_hand
 
 
 def total_loss(site):
+    site.with_redis = True
     site.found("a", "b", "c", "d")
     site.write_keys("a", "v")
-    site.soon("a", "cluster enable-redis")
     client = Client(site.ports["a", "redis"])
     for i in range(16):
         client.expect_soon(b"+OK", "set", i, i)
@@ -47,10 +47,11 @@ def refused(site):
     site.run("a", "backup create first")
     site.run("a", "set add redis:0 k x")
     site.run("a", "backup create second")
+    site.with_redis = True
     site.found("x")
-    site.soon("x", "cluster enable-redis")
     site.run("x", "backup restore backups/a", "places keys differently", 1)
     site.run("x", "keys b", "^$")
+    site.with_redis = False
     site.found("y")
     os.truncate(next(os.path.join(folder, "CURRENT") for folder, _, names
                      in os.walk("backups/a/second") if "CURRENT" in names), 1)

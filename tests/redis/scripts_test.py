@@ -119,7 +119,7 @@ def play(options, directory):
     with (RedisCluster(options.bin, directory, names=("a",),
                        settings=harness.PATIENT_SETTINGS) as cluster,
           redis_server(cluster) as port):
-        cluster.enable()
+        cluster.wait_for_redis()
         clients = (cluster.client(cluster.nodes[0]), connect(port))
         for protocol in (2, 3):
             for client in clients:

@@ -69,7 +69,7 @@ class Desk final : public Backend {
   }
   absl::Status Admit(net::Usage /*usage*/) override { return admits; }
   net::Gate& gate() override { return open_gate; }
-  replica::FeatureSet features() const override { return opened_for; }
+  absl::Status CheckEnabled() const override { return enabled; }
   bool NeedsPassword() const override { return stranger; }
   absl::Status LogIn(const std::string& /*user*/,
                      const std::string& password) override {
@@ -100,7 +100,7 @@ class Desk final : public Backend {
 
   net::Gate open_gate{nullptr, std::make_shared<net::Rulebook>(),
                       [](const std::string&) {}};
-  replica::FeatureSet opened_for = replica::kRedisFeatures;
+  absl::Status enabled;
   bool stranger = false;
   bool woken = false;
   bool spent = false;
@@ -447,29 +447,17 @@ TEST_CASE("Session: a woken client looks at its earlier keys first") {
   }
 }
 
-TEST_CASE("Session: what came with lists is refused until all nodes know it") {
-  for (const char* command : {"lpush a x\n", "zscan a 0\n", "blpop a 0\n",
-                              "watch a\n", "publish c m\n", "subscribe c\n",
-                              "eval return 0\n", "bitop not a a\n"}) {
+TEST_CASE("Session: until Redis support is enabled, commands say why") {
+  for (const char* command : {"set a x\n", "zscan a 0\n", "publish c m\n"}) {
     Desk desk;
-    desk.opened_for = {replica::Feature::kRedis};
+    desk.enabled = absl::UnavailableError("b is down");
     desk.Type(command);
-    CHECK(absl::StrContains(desk.said, "dovetail cluster upgrade finish"));
-    desk.Type("sadd a x\n");
-    CHECK(desk.InFlight() == "sadd a");
-  }
-}
-
-TEST_CASE("Session: so is what came with the hll, and no more") {
-  Desk desk;
-  desk.opened_for = {replica::Feature::kRedis, replica::Feature::kLists};
-  for (const char* command : {"pfadd a x\n", "wait 1 0\n", "rename a b\n",
-                              "smove a b x\n", "brpoplpush a b 0\n"}) {
+    desk.enabled = absl::FailedPreconditionError("in use");
     desk.Type(command);
-    CHECK(absl::StrContains(std::exchange(desk.said, ""), "upgrade finish"));
+    CHECK(desk.said ==
+          "-LOADING Redis support is not enabled yet: b is down\r\n"
+          "-ERR Redis support is not enabled yet: in use\r\n");
   }
-  desk.Type("rename a a2\nlpush b x\n");
-  CHECK(desk.InFlight() == "rename a");
 }
 
 TEST_CASE("Session: a stranger can give a password, three times, and no more") {

@@ -49,7 +49,7 @@ def use_cluster(ports: list[int]) -> None:
 def play(options: "harness.argparse.Namespace", directory: str
          ) -> Iterator[str]:
     with RedisCluster(options.bin, directory) as cluster:
-        cluster.enable()
+        cluster.wait_for_redis()
         ports = list(cluster.cluster_ports.values())
         use_cluster(ports)
         checked = subprocess.run(

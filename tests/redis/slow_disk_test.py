@@ -57,7 +57,7 @@ def start_again(cluster):
         cluster.launch(node)
     for node in cluster.nodes:
         cluster.wait_ready(node)
-    cluster.enable()
+    cluster.wait_for_redis()
 
 
 def corrupt_blob_files(node):
@@ -73,7 +73,7 @@ def test(options, directory):
     with RedisCluster(options.bin, directory, ("a", "b"), partitions=4,
                       settings="request_timeout_ms = 30000") as cluster:
         first = cluster.nodes[0]
-        cluster.enable()
+        cluster.wait_for_redis()
         pipeline(cluster, 0, fill)
         pipeline(cluster, 1, fill)
         warm = pipeline(cluster, 0, use)

@@ -259,7 +259,7 @@ def play(options: argparse.Namespace, directory: str) -> Iterator[str]:
         secured = story.connections > 1
         with RedisCluster(options.bin, folder, story.nodes, secured,
                           shards=1) as cluster:
-            cluster.enable()
+            cluster.wait_for_redis()
             door = cluster.nodes[0]
             if story.nodes == FAR:
                 put_owners_first(cluster)

@@ -64,7 +64,7 @@ def play(options: "harness.argparse.Namespace", directory: str
     sources = fetch()
     passed: set[str] = set()
     with RedisCluster(options.bin, directory) as cluster:
-        cluster.enable()
+        cluster.wait_for_redis()
         for name in options.only or FILES:
             passed |= run_file(sources, name, cluster.port(cluster.nodes[0]),
                                options.show)

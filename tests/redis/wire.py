@@ -113,16 +113,14 @@ class RedisCluster(Cluster):
     def client(self, node: Node) -> Client:
         return Client(self.port(node), os.environ["DOVETAIL_IDENTITY"])
 
-    def enable(self, nodes: Sequence[Node] = ()) -> None:
-        """Until these nodes, or all, have heard of it and reach the others."""
-        deadline = time.monotonic() + harness.limit(20)
-        while self.run(["cluster", "enable-redis"], self.nodes[0],
-                       check=time.monotonic() > deadline).returncode != 0:
-            time.sleep(0.1)
+    def wait_for_redis(self, nodes: Sequence[Node] = ()) -> None:
+        """Until these nodes, or all, have enabled Redis support and reach the
+        leaseholders."""
+        deadline = time.monotonic() + harness.limit(40)
         for node in nodes or self.nodes:
             client = self.client(node)
             while client.call("exists", *range(100)) != b":0\r\n":
-                harness.require(time.monotonic() < deadline + 20,
+                harness.require(time.monotonic() < deadline,
                                 f"node {node.name} takes no commands")
                 time.sleep(0.05)
             client.close()

@@ -1,19 +1,19 @@
 #!/usr/bin/env python3
-"""Programs, settings and lines for `dovetail exec` of earlier releases work.
+"""The previous release's programs work, and so do the lines of every release.
 
   python3 tests/released/calls_test.py --bin build/dev/bin --programs DIRECTORY
 
-Of each release a node gets all settings that there were (settings.toml), runs
-lines with every verb and field, answered as they were (operations.jsonl,
-results.jsonl), and serves the programs that use its client and edge libraries
-(*program.c*), compiled with today's headers. With --python, the directory that
-holds today's Python package, it also serves program.py. js_test.py runs
-program.mjs.
+Exports consist of lines for `dovetail exec`, so a node runs each release's
+lines with every verb and field, and answers as that did (operations.jsonl,
+results.jsonl). For the previous release, the node gets all settings that there
+were (settings.toml), and also serves the programs that use its client and edge
+libraries (*program.c*), compiled with today's headers. With --python, the
+directory that holds today's Python package, it serves program.py too.
+js_test.py runs program.mjs.
 """
 
 import argparse
 import contextlib
-import glob
 import os
 import subprocess
 import sys
@@ -23,51 +23,39 @@ from typing import Iterator
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, HERE)
 from node import LoneNode  # noqa: E402
-from releases import RELEASES, SETUP, WITH_USERS, report  # noqa: E402
+from releases import PREVIOUS, RELEASES, report  # noqa: E402
 
 PROGRAM_SECONDS_MAX = 120
+FOLDER = os.path.join(HERE, PREVIOUS)
 
 
-def programs(options: argparse.Namespace, release: str) -> Iterator[list[str]]:
-    written = os.path.join(HERE, release)
-    for source in sorted(glob.glob("*program.*", root_dir=written)):
-        name, extension = os.path.splitext(source)
-        if extension == ".mjs":
-            continue
-        if extension != ".py":
-            yield [os.path.join(options.programs, f"{name}_{release}")]
-        elif options.python:
-            yield ["env", f"PYTHONPATH={options.python}", sys.executable, "-B",
-                   os.path.join(written, source)]
-        else:
-            print(f"  {release}/{source} is left out: it needs --python")
+def programs(options: argparse.Namespace) -> Iterator[list[str]]:
+    for name in ("c_program", "program"):
+        yield [os.path.join(options.programs, f"{name}_{PREVIOUS}")]
+    if options.python:
+        yield ["env", f"PYTHONPATH={options.python}", sys.executable, "-B",
+               os.path.join(FOLDER, "program.py")]
+    else:
+        print("  program.py is left out: it needs --python")
 
 
-def disable_flag(node: LoneNode, edge: str) -> None:
-    """The program of 0.2.0 enables this flag without a subscription. That is a
-    removal, which fails if it finds nothing (docs/release-notes.md)."""
-    node.run("edge", "open", edge).check_returncode()
-    node.run("--edge", edge, "dwflag", "disable", "py-edge",
-             "k").check_returncode()
+def new_node(binaries: str, directory: str) -> LoneNode:
+    return LoneNode(binaries, os.path.join(directory, "data"),
+                    os.path.join(directory, "log"))
 
 
 @contextlib.contextmanager
-def serving(binaries: str, release: str,
+def serving(binaries: str,
             directory: str) -> Iterator[tuple[LoneNode, list[str]]]:
-    """A new node with the release's settings, and its programs' arguments."""
-    node = LoneNode(binaries, os.path.join(directory, "data"),
-                    os.path.join(directory, "log"),
-                    ["--config", os.path.join(HERE, release, "settings.toml")])
-    arguments = [node.address, directory]
-    if release in WITH_USERS:
-        arguments += node.open_web_port(directory, "ann")
+    """A new node as the previous release's programs need it, and their
+    arguments."""
+    node = new_node(binaries, directory)
+    node.tell("--config", os.path.join(FOLDER, "settings.toml"))
+    arguments = [node.address, directory, *node.open_web_port(directory, "ann")]
     with node:
-        if release in SETUP:
-            node.run(*SETUP[release]).check_returncode()
-        if release == "de00d163":
-            disable_flag(node, os.path.join(directory, "py-edge"))
-        if release in WITH_USERS:
-            node.admit_users("notes", "{u:$sub}")
+        node.run("schema", "set", "lists", os.path.join(FOLDER, "schema.json"),
+                 "--prefix", "item/").check_returncode()
+        node.admit_users("notes", "{u:$sub}")
         yield node, arguments
 
 
@@ -79,14 +67,23 @@ def failures(program: list[str], arguments: list[str]) -> Iterator[str]:
         yield f"{program[-1]}: {done.stderr}{done.stdout}"
 
 
+def other_results(node: LoneNode, release: str) -> Iterator[str]:
+    return node.other_answers(os.path.join(HERE, release, "operations.jsonl"),
+                              os.path.join(HERE, release, "results.jsonl"))
+
+
 def findings(options: argparse.Namespace, release: str) -> Iterator[str]:
-    written = os.path.join(HERE, release)
-    with (tempfile.TemporaryDirectory(prefix="dovetail-calls-") as directory,
-          serving(options.bin, release, directory) as (node, arguments)):
-        yield from node.other_answers(os.path.join(written, "operations.jsonl"),
-                                      os.path.join(written, "results.jsonl"))
-        for program in programs(options, release):
-            yield from failures(program, arguments)
+    with tempfile.TemporaryDirectory(prefix="dovetail-calls-") as directory:
+        if release != PREVIOUS:
+            node = new_node(options.bin, directory)
+            node.tell("--cluster", "calls", "--node", "a")
+            with node:
+                yield from other_results(node, release)
+            return
+        with serving(options.bin, directory) as (node, arguments):
+            yield from other_results(node, release)
+            for program in programs(options):
+                yield from failures(program, arguments)
 
 
 def main() -> int:

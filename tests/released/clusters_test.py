@@ -1,11 +1,13 @@
 #!/usr/bin/env python3
 """The clusters, backups and client state of 0.4.0 answer as they did then.
 
-  python3 tests/released/clusters_test.py --bin build/dev/bin [CASE...]
+  python3 tests/released/clusters_test.py --bin build/dev/bin [--interrupted]
+      [CASE...]
 
 f51e1539/README.md describes each sample, and f51e1539/record.py wrote most of
 them. No command prepares a sample: its nodes only start. Each cluster is opened
-twice, the second time by what the first has written.
+twice, the second time by what the first has written. With --interrupted, the
+nodes are killed during their first start before that.
 """
 
 import contextlib
@@ -17,7 +19,7 @@ import sys
 from samples import FOLDER, RELEASE, Sample, harness
 from data_test import other_answers, other_cli_answers, other_redis_answers
 from data_test import unpack
-from node import LoneNode
+from node import LoneNode, interrupt_start
 
 
 def expect(contact, command, printed=None):
@@ -37,12 +39,22 @@ def soon(contact, command):
     expect(contact, command)
 
 
+def sample(options, archive, absent=(), with_redis=False):
+    cluster = Sample(options, archive, os.getcwd(), absent)
+    if with_redis:
+        cluster.open_redis_ports()
+    if options.interrupted:
+        cluster.interrupt_first_start()
+    return cluster
+
+
 def each_start(cluster):
     """Yields a contact for each node, after each of two starts."""
     for _ in range(2):
         with cluster:
             cluster.wait_settled()
             yield from map(cluster.contact, cluster.nodes)
+            cluster.wait_until_upgraded()
             cluster.stop_all()
 
 
@@ -82,9 +94,10 @@ def check_rules(contact):
 
 def default_cluster(options, archive):
     unpack(options.cmake, RELEASE, "client-side", ".")
-    cluster = Sample(options, archive, os.getcwd())
+    cluster = sample(options, archive)
     with cluster:
         yield from other_cli_answers(cluster.contact(cluster.nodes[0]), FOLDER)
+        cluster.wait_until_upgraded()
         cluster.stop_all()
     with cluster:
         contact = cluster.contact(cluster.nodes[1])
@@ -105,14 +118,13 @@ def stopped(options):
 # --- Other clusters ---------------------------------------------------------
 
 def transfer(options):
-    cluster = Sample(options, "transfer", os.getcwd())
+    cluster = sample(options, "transfer")
     for contact in each_start(cluster):
         yield from other_archived_answers(contact)
 
 
 def votes(options):
-    cluster = Sample(options, "votes", os.getcwd())
-    cluster.open_redis_ports()
+    cluster = sample(options, "votes", with_redis=True)
     for contact in each_start(cluster):
         yield from other_archived_answers(contact)
         harness.wait_until(
@@ -127,16 +139,16 @@ def votes(options):
 
 
 def founder(options):
-    cluster = Sample(options, "founder", os.getcwd(), absent=("b", "c"))
+    cluster = sample(options, "founder", absent=("b", "c"))
     for contact in each_start(cluster):
         yield from other_archived_answers(contact)
         soon(contact, "json write other founded {}")
 
 
 def unfinished(options, archive, release):
-    cluster = Sample(options, archive, os.getcwd())
-    if (FOLDER.parent / release / "redis.txt").exists():
-        cluster.open_redis_ports()
+    cluster = sample(
+        options, archive,
+        with_redis=(FOLDER.parent / release / "redis.txt").exists())
     for contact in each_start(cluster):
         # Leaseholders and indexes are ready a moment after the nodes.
         with contextlib.suppress(harness.Wrong):
@@ -156,6 +168,8 @@ def unfinished_from_0_1_1(options):
 
 def redis(options):
     unpack(options.cmake, RELEASE, "redis", ".")
+    if options.interrupted:
+        interrupt_start(LoneNode(options.bin, "redis", "log").launch, "redis")
     # The second start also changes the style of compaction.
     for arguments in (["--compaction", "universal"], []):
         with LoneNode(options.bin, "redis", "log", arguments) as node:
@@ -225,6 +239,7 @@ def test(options, directory):
 if __name__ == "__main__":
     parser = harness.parser_of(__doc__)
     parser.add_argument("--cmake", default="cmake")
+    parser.add_argument("--interrupted", action="store_true")
     parser.add_argument("cases", nargs="*", metavar="CASE",
                         help=", ".join(CASES))
     sys.exit(harness.run("released", parser, test, "all answer as they did"))

@@ -1,14 +1,16 @@
 #!/usr/bin/env python3
 """What earlier releases left on disk is opened, and answers as it did then.
 
-  python3 tests/released/data_test.py --bin build/dev/bin
+  python3 tests/released/data_test.py --bin build/dev/bin [--interrupted]
 
 For each release there is a folder with copies of a data directory, questions
 and the answers of that time (its README.md says how they were made). Each copy
 is opened twice: the second time by what the first has written. What its clients
 kept, a session, a token of a read or an edge, still counts. And a backup of
 that time brings everything to a new cluster. clusters_test.py does the same for
-the releases whose data is that of several nodes.
+the releases whose data is that of several nodes. No command prepares a node.
+
+With --interrupted, each node is first killed while it starts on its copy.
 """
 
 import argparse
@@ -26,8 +28,8 @@ from typing import Iterator
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, HERE)
-from node import Contact, LoneNode  # noqa: E402
-from releases import SETUP, report  # noqa: E402
+from node import Contact, LoneNode, interrupt_start  # noqa: E402
+from releases import report  # noqa: E402
 
 COPIES = ("killed", "stopped")
 # Of the bucket that had properties, and the releases whose data has it.
@@ -193,8 +195,6 @@ def check_backup(binaries: str, release: str, directory: str) -> Iterator[str]:
     node.tell("--cluster", "kept", "--node", "new", "--partitions", "16",
               "--member", f"new={node.peer_address}")
     with node:
-        if release in SETUP:
-            node.run(*SETUP[release]).check_returncode()
         backup = os.path.join(directory, BACKUP_AT.get(release, "backup"))
         for verb in ("verify", "restore"):
             done = node.run("backup", verb, backup)
@@ -209,15 +209,20 @@ def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__.split("\n", 1)[0])
     parser.add_argument("--bin", required=True)
     parser.add_argument("--cmake", default="cmake")
+    parser.add_argument("--interrupted", action="store_true")
     options = parser.parse_args()
     found: list[str] = []
     for release in BACKUP_IN:
-        for name in (*COPIES, "backup"):
+        for name in COPIES if options.interrupted else (*COPIES, "backup"):
             with tempfile.TemporaryDirectory(
                     prefix="dovetail-released-") as directory:
                 unpack(options.cmake, release, BACKUP_IN[release], directory)
                 if name in COPIES:
                     unpack(options.cmake, release, name, directory)
+                if options.interrupted:
+                    data = os.path.join(directory, "data")
+                    node = LoneNode(options.bin, data, f"{directory}/log")
+                    interrupt_start(node.launch, data)
                 check = check_backup if name == "backup" else check_copy
                 found += [f"{release}, {name}: {finding}" for finding in
                           check(options.bin, release, directory)]

@@ -6,7 +6,8 @@
 Gossip compares the hash of the configuration, so nodes of two releases agree
 only if both write the same bytes. A node of 0.4.0 also uses a feature only
 towards peers whose hello has it. Each node here runs without its peers, so that
-nothing changes the configuration.
+nothing changes the configuration but its conversion. A hello that lacks what
+0.4.0 has is refused.
 """
 
 import json
@@ -21,6 +22,20 @@ from samples import FOLDER, HERE, Sample, harness
 
 CONFIGURATIONS = ("stopped", "transfer", "votes", "founder",
                   "unfinished-0.3.0", "unfinished-0.1.1")
+# A node adds what `enable-votes` and `upgrade finish` of 0.4.0 would have: the
+# feature bits, and an empty section for each of the features that have one
+# (docs/formats.md). upgrade_test.py checks that 0.4.0 then writes the same.
+ALL_FEATURES = "4680fad0cbef3c00"
+NO_VOTE = "00" * 9 + "00e0d403c0ee6d50000000"
+NO_INDEXES, NO_RESTORES, NO_SCHEMAS = "0000", "00", "0000"
+# By sample, in hexadecimal: its features, their replacement, the new sections.
+CONVERSIONS = {
+    "stopped": ("4680fac0cbef3c00", ALL_FEATURES, NO_VOTE),
+    "transfer": ("4680fac0cbef3c00", ALL_FEATURES, NO_VOTE),
+    "unfinished-0.3.0": ("4680fad0cb0f00", ALL_FEATURES,
+                         NO_RESTORES + NO_SCHEMAS),
+    "unfinished-0.1.1": ("0154", f"01{ALL_FEATURES}54",
+                         NO_VOTE + NO_INDEXES + NO_RESTORES + NO_SCHEMAS)}
 SCHEMA = HERE.parents[1] / "net/wire/peer.capnp"
 # These differ between two starts.
 OF_A_START = ("incarnation", "clientAddress", "peerAddress")
@@ -62,6 +77,14 @@ def rewritten_configuration(options, archive, directory):
     return stored_configuration(first)
 
 
+def is_converted(archive, then, now):
+    features, replacement, sections = map(
+        bytes.fromhex, CONVERSIONS.get(archive, ("", "", "")))
+    kept = then.replace(features, replacement, 1)
+    return any(now == kept[:at] + sections + kept[at:]
+               for at in range(len(kept)))
+
+
 def endpoint(address):
     host, port = address.split(":")
     return host, int(port)
@@ -82,6 +105,22 @@ def decode(frame):
     return json.loads(subprocess.run(
         ["capnp", "convert", "binary:json", SCHEMA, "PeerFrame"], input=frame,
         capture_output=True, check=True).stdout)
+
+
+def without_newest_feature(frame):
+    """The hello of an earlier release, which lacks bit 40 among others."""
+    message = decode(frame)
+    message["hello"]["features"] = str(
+        int(message["hello"]["features"]) & ~(1 << 40))
+    return subprocess.run(
+        ["capnp", "convert", "json:binary", SCHEMA, "PeerFrame"], check=True,
+        input=json.dumps(message).encode(), capture_output=True).stdout
+
+
+def answer_to(node, frame):
+    with socket.create_connection(endpoint(node.peer_address)) as connection:
+        connection.sendall(frame)
+        return decode(read_frame(connection))
 
 
 def sent_hello(cluster, node, peer):
@@ -118,9 +157,10 @@ def check_hello(options, directory):
         # n2 dials the address in the hello. Both have the same length.
         moved = recorded.replace(then["peerAddress"].encode(),
                                  n1.peer_address.encode())
-        with socket.create_connection(endpoint(n2.peer_address)) as connection:
-            connection.sendall(moved)
-            answer = decode(read_frame(connection))
+        refusal = answer_to(n2, without_newest_feature(moved))
+        if "stop all nodes, then upgrade them" not in str(refusal):
+            yield f"an earlier hello is answered with {refusal}"
+        answer = answer_to(n2, moved)
         if "hello" not in answer:
             yield f"the hello of 0.4.0 is answered with {answer}"
     finally:
@@ -133,7 +173,7 @@ def test(options, directory):
         then = (FOLDER / f"encoded/{archive}.bin").read_bytes()
         now = rewritten_configuration(options, archive,
                                       f"{directory}/{archive}")
-        if now != then:
+        if not is_converted(archive, then, now):
             at = len(os.path.commonprefix([then, now]))
             yield (f"{archive}: from byte {at}, the configuration was "
                    f"{then[at:at + 40].hex()}, and is {now[at:at + 40].hex()}")

@@ -1,10 +1,10 @@
 #!/usr/bin/env python3
-"""Programs and edges of earlier releases work with today's npm package.
+"""Today's npm package runs 0.4.0's program, and opens earlier releases' edges.
 
   ./dev test --full -R "released: JavaScript"
   python3 tests/released/js_test.py --bin build/release/bin [--record FILE]
 
-It runs each program.mjs. Then tests/js/released.test.mjs opens an edge's
+It runs program.mjs. Then tests/js/released.test.mjs opens an edge's
 directory in Node.js and an edge's IndexedDB in Chromium, and syncs them with
 the nodes of their time. --record instead writes such an IndexedDB to FILE, for
 the latest release.
@@ -24,31 +24,19 @@ sys.path.insert(0, str(HERE))
 from calls_test import failures, serving  # noqa: E402
 from data_test import unpack  # noqa: E402
 from node import LoneNode  # noqa: E402
-from releases import RELEASES, report  # noqa: E402
+from releases import PREVIOUS, report  # noqa: E402
 from samples import RELEASE, Sample  # noqa: E402
 from web_cluster import install_package, open_web_ports  # noqa: E402
 
 WITH_LONE_NODE = "e9ebbaec"
 BUCKETS = ("kept", "timed")
-# As calls_test.disable_flag, for the program of 0.3.0.
-DISABLE_FLAG = """
-import { openEdge } from "dovetail";
-const [node, directory] = process.argv.slice(2);
-const edge = await openEdge(`${directory}/js-edge`, { nodes: [node] });
-await edge.bucket("js-edge").dwflag("k").disable();
-await edge.sync();
-await edge.close();
-"""
 
 
-def run_program(binaries: str, release: str, site: Path) -> Iterator[str]:
+def run_program(binaries: str, site: Path) -> Iterator[str]:
     # Node.js looks for packages beside the program.
-    program = shutil.copy(HERE / release / "program.mjs", site)
+    program = shutil.copy(HERE / PREVIOUS / "program.mjs", site)
     with (tempfile.TemporaryDirectory(dir=site) as directory,
-          serving(binaries, release, directory) as (_, arguments)):
-        if release == "e9ebbaec":
-            (site / "flag.mjs").write_text(DISABLE_FLAG, encoding="utf-8")
-            yield from failures(["node", str(site / "flag.mjs")], arguments)
+          serving(binaries, directory) as (_, arguments)):
         yield from failures(["node", program], arguments)
 
 
@@ -97,9 +85,7 @@ def findings(options: argparse.Namespace, site: Path) -> Iterator[str]:
         yield from run_beside_cluster(options, HERE / RELEASE / "record.mjs",
                                       options.record, site)
         return
-    for release in RELEASES:
-        if (HERE / release / "program.mjs").exists():
-            yield from run_program(options.bin, release, site)
+    yield from run_program(options.bin, site)
     for release, run in ((WITH_LONE_NODE, run_beside_node),
                          (RELEASE, run_beside_cluster)):
         yield from run(options, tests / "released.test.mjs",

@@ -6,7 +6,7 @@ import subprocess
 import sys
 import time
 from types import TracebackType
-from typing import Iterator, Optional, Sequence, Type
+from typing import Callable, Iterator, Optional, Sequence, Type
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.join(HERE, os.pardir, "demo"))
@@ -15,6 +15,33 @@ from cluster import ClusterError, free_port, limit  # noqa: E402
 START_SECONDS_MAX = limit(30)
 STOP_SECONDS_MAX = limit(20)
 COMMAND_SECONDS_MAX = limit(60)
+
+
+def stamp_of(path: str) -> Optional[tuple[int, int]]:
+    try:
+        status = os.stat(path)
+    except FileNotFoundError:
+        return None
+    return status.st_ino, status.st_mtime_ns
+
+
+def interrupt_start(launch: Callable[[], "subprocess.Popen[bytes]"],
+                    data: str) -> None:
+    """Kills a node as soon as it has changed its database, and at the next
+    start as soon as it has written its converted configuration."""
+    for name in ("db/CURRENT", "CLUSTER"):
+        path = os.path.join(data, name)
+        before = stamp_of(path)
+        deadline = time.monotonic() + START_SECONDS_MAX
+        with launch() as process:
+            try:
+                while stamp_of(path) == before:
+                    if (process.poll() is not None
+                            or time.monotonic() > deadline):
+                        raise ClusterError(f"the node has not written {path}")
+                    time.sleep(0.001)
+            finally:
+                process.kill()
 
 
 class Contact:
@@ -94,10 +121,13 @@ class LoneNode(Contact):
         self.run("grant", "user/*", "read,list,write,delete", bucket,
                  *prefix, "--shared").check_returncode()
 
-    def __enter__(self) -> "LoneNode":
+    def launch(self) -> "subprocess.Popen[bytes]":
         with open(self._log, "ab") as log:
-            self._process = subprocess.Popen(
-                self._command, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+            return subprocess.Popen(self._command, stdin=subprocess.DEVNULL,
+                                    stdout=log, stderr=log)
+
+    def __enter__(self) -> "LoneNode":
+        self._process = self.launch()
         deadline = time.monotonic() + START_SECONDS_MAX
         while self.run("status").returncode != 0:
             if self._process.poll() is not None:

@@ -1,17 +1,14 @@
 #!/usr/bin/env python3
-"""Three nodes are upgraded one at a time under load.
+"""Three nodes of 0.4.0 are upgraded one at a time under load.
 
-  python3 tests/released/rolling_upgrade_test.py --bin build/dev/bin
+  python3 tests/released/rolling_upgrade_test.py --bin build/dev/bin [--votes]
 
 Clients and edges of both releases write meanwhile, and so do Redis clients.
 Every acknowledged write must be there in the end, once, on identical replicas.
 After each restart, the edges, watches and exports of both releases must get all
 documents from old and new nodes. The cluster must enable its new feature by
-itself, and not before the last node is upgraded. Until then a node can return
-to the old release, which the first two do.
-
-With a --release before 0.4.0, the nodes are also downgraded and upgraded again,
-`cluster upgrade finish` ends the upgrade, and no documents are read.
+itself, and not before the last node is upgraded. Then it must accept another
+replication factor, which needs votes. With --votes, it has them from the start.
 """
 
 import concurrent.futures
@@ -23,6 +20,7 @@ import os
 import subprocess
 import sys
 import threading
+import time
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.join(HERE, os.pardir, "redis"))
@@ -31,7 +29,7 @@ import upgrade_test  # noqa: E402
 from wire import RedisCluster, harness  # noqa: E402
 
 WRITES_PER_STEP = 3
-NEW_FEATURE = "protocol-5"
+NEW_FEATURE = upgrade_test.NEW_FEATURE
 
 
 class Writer:
@@ -195,11 +193,6 @@ def upgrade(cluster, old, new, wait_for_writes):
     with (contextlib.closing(Reader(cluster, old, "old")) as old_reader,
           contextlib.closing(Reader(cluster, new, "new")) as new_reader):
         readers, keys = (old_reader, new_reader), []
-        for binaries, node in itertools.product((new, old), cluster.nodes[:2]):
-            wait_for_writes()
-            stop_node(cluster, node)
-            upgrade_test.restart(cluster, node, binaries)
-            cluster.wait_until_met()
         for node in cluster.nodes:
             wait_for_writes()
             read_documents(cluster, readers, keys)
@@ -216,14 +209,25 @@ def upgrade(cluster, old, new, wait_for_writes):
         read_documents(cluster, readers, keys)
 
 
-def upgrade_twice(cluster, old, new, wait_for_writes):
-    for binaries, node in itertools.product((new, old, new), cluster.nodes):
-        wait_for_writes()
-        stop_node(cluster, node)
-        upgrade_test.restart(cluster, node, binaries)
-        cluster.wait_until_met()
-    upgrade_test.expect(cluster, cluster.nodes[0], upgrade_test.FINISH)
-    wait_for_writes()
+def prepare(cluster, votes):
+    """Release 0.4.0 needed a command for each."""
+    first = cluster.nodes[0]
+    upgrade_test.expect(cluster, first, "cluster enable-redis")
+    if votes:
+        upgrade_test.expect(cluster, first, "cluster enable-votes")
+        cluster.wait_until_founded()
+    cluster.wait_for_redis()
+    for bucket in ("b", "docs"):
+        cluster.run(["grant", "edge/*", "all", bucket], first)
+
+
+def change_replicas(cluster):
+    deadline = time.monotonic() + harness.limit(60)
+    for command in ("cluster replicas 2", "cluster commit"):
+        upgrade_test.expect(cluster, cluster.nodes[0], command)
+    harness.require(time.monotonic() < deadline, "the commit came too late")
+    harness.wait_until(lambda: all(cluster.view(node)["replicas"] == 2
+                                   for node in cluster.nodes), "the new ring")
 
 
 def wait_for_more(writers, running):
@@ -234,23 +238,19 @@ def wait_for_more(writers, running):
 
 
 def play(options, directory):
-    is_previous = options.release == previous_release.PREVIOUS
-    roll = upgrade if is_previous else upgrade_twice
-    old = previous_release.binaries(options.release)
+    old = previous_release.binaries()
     new = os.path.abspath(options.bin)
     with (RedisCluster(old, directory, secured=True) as cluster,
           contextlib.chdir(directory),
           concurrent.futures.ThreadPoolExecutor(5) as pool):
-        cluster.enable()
-        for bucket in ("b", "docs"):
-            cluster.run(["grant", "edge/*", "all", bucket], cluster.nodes[0])
+        prepare(cluster, options.votes)
         cluster.binaries = new
         writers = [*native_writers(cluster, old, "old"),
                    *native_writers(cluster, new, "new"), redis_writer(cluster)]
         stop = threading.Event()
         running = [pool.submit(one.run, stop) for one in writers]
         try:
-            roll(cluster, old, new, lambda: wait_for_more(writers, running))
+            upgrade(cluster, old, new, lambda: wait_for_more(writers, running))
         finally:
             stop.set()
         for one in running:
@@ -258,9 +258,10 @@ def play(options, directory):
         yield from harness.demo.wait_until_identical(cluster)
         for one in writers:
             yield from one.findings()
+        change_replicas(cluster)
 
 
 if __name__ == "__main__":
     parser = harness.parser_of(__doc__)
-    previous_release.add_option(parser)
+    parser.add_argument("--votes", action="store_true")
     sys.exit(harness.run("rolling-upgrade", parser, play))

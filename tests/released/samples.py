@@ -1,6 +1,8 @@
 """The clusters that f51e1539/README.md describes, on free ports."""
 
 import argparse
+import functools
+import subprocess
 import sys
 from pathlib import Path
 
@@ -9,7 +11,7 @@ sys.path.insert(0, str(HERE.parent / "real"))
 import harness  # noqa: E402
 from cluster import Cluster, Node, free_port  # noqa: E402
 from data_test import unpack  # noqa: E402
-from node import Contact  # noqa: E402
+from node import Contact, interrupt_start  # noqa: E402
 
 RELEASE = "f51e1539"
 FOLDER = HERE / RELEASE
@@ -45,6 +47,31 @@ class Sample(Cluster):
     def start(self, node: Node) -> None:
         self.launch(node)
         self.wait_ready(node)
+
+    def wait_until_founded(self) -> None:
+        """A sample must also answer while it takes its automatic steps."""
+        self.wait_until_met()
+
+    def wait_until_upgraded(self) -> None:
+        """Until it has all features, an origin and a voted ring."""
+        super().wait_until_founded()
+
+    def interrupt_first_start(self) -> None:
+        """Kills each node while it opens its data, then all at their first
+        vote, unless that is in the sample."""
+        def launch(node: Node) -> "subprocess.Popen[bytes]":
+            self.launch(node)
+            return node.process
+
+        for node in self.nodes:
+            interrupt_start(functools.partial(launch, node), node.data)
+        try:
+            for node in self.nodes:
+                self.launch(node)
+            harness.wait_until(lambda: any(Path(node.data, "VOTES").exists()
+                                           for node in self.nodes), "a vote")
+        finally:
+            self.kill_all()
 
     def contact(self, node: Node) -> Contact:
         return Contact(self.binaries, node.address,

@@ -1,28 +1,27 @@
 #!/usr/bin/env python3
-"""New clusters have all features; upgraded ones get them with one command.
+"""An upgrade finishes by itself, and three commands wait for such steps.
 
-  python3 tests/released/upgrade_test.py --bin build/dev/bin [--mixed]
+  python3 tests/released/upgrade_test.py --bin build/dev/bin [CASE...]
 
---mixed runs the cases that need the programs of the release that --release
-names. They include downgrades, so it must be 0.3.0 or earlier.
+rolling_upgrade_test.py upgrades a cluster under load.
 """
 
+import concurrent.futures
 import os
 import shutil
-import subprocess
 import sys
 import time
 
-HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path.insert(0, os.path.join(HERE, os.pardir, "real"))
-import harness  # noqa: E402
-import previous_release  # noqa: E402
-from cluster import Cluster  # noqa: E402
-from data_test import unpack  # noqa: E402
+from samples import Cluster, Sample, free_port, harness, unpack
+from encodings_test import stored_configuration
+import previous_release
 
 WRITES = ("string write b k v", "list push-back b k v", "zset add b k m 1",
-          "hll add b k v")
+          "hll add b k v", "json write b k {}")
 FINISH = "cluster upgrade finish"
+WAITING = (FINISH, "cluster enable-votes", "cluster enable-redis")
+# What this release adds to 0.4.0.
+NEW_FEATURE = "protocol-5"
 
 
 def expect(cluster, node, command, text=""):
@@ -35,22 +34,30 @@ def expect(cluster, node, command, text=""):
     harness.wait_until(attempt, f"{command} at {node.name}: {text or 'ok'}")
 
 
-def expect_types(cluster, enabled):
+def expect_refusal(cluster, node, command, text):
+    done = cluster.run(command.split(), node, check=False)
+    harness.require(done.returncode != 0 and text in done.stderr,
+                    f"{command}: {done.stdout}{done.stderr}")
+
+
+def expect_types(cluster):
     for node in cluster.nodes:
         for write in WRITES:
-            expect(cluster, node, write, "" if enabled else FINISH)
+            expect(cluster, node, write)
 
 
-def expect_pending(cluster, features):
+def expect_pending(cluster, features, nodes=()):
     harness.wait_until(lambda: all(
         set(cluster.view(node)["pending_features"]) == features
-        for node in cluster.nodes), f"{sorted(features)} to be pending")
+        for node in nodes or cluster.nodes),
+        f"{sorted(features)} to be pending")
 
 
-def wait_linked(cluster):
-    harness.wait_until(lambda: all(
-        sum(member["reachable"] for member in cluster.view(node)["members"])
-        == len(cluster.nodes) for node in cluster.nodes), "all links")
+def expect_same_configuration(cluster):
+    """Gossip compares hashes, so both releases must encode it alike."""
+    harness.wait_until(
+        lambda: len(set(map(stored_configuration, cluster.nodes))) == 1,
+        "all nodes to store the same bytes")
 
 
 def restart(cluster, node, binaries=None, wipe=False):
@@ -65,26 +72,46 @@ def restart(cluster, node, binaries=None, wipe=False):
     cluster.wait_ready(node)
 
 
-def first_features(options, founder, directory):
-    """Those of a cluster that the programs in `founder` have created."""
-    os.mkdir(directory)
-    with Cluster(founder, directory, names=("a",)) as cluster:
-        a, = cluster.nodes
-        expect(cluster, a, "set add b s x")
-        cluster.binaries = options.bin
-        restart(cluster, a)
-        return set(cluster.view(a)["features"])
+def waiting_commands(options, directory):
+    """Each names the member that blocks it, and succeeds once that is up."""
+    cluster = Cluster(options.bin, directory)
+    a, b, c = cluster.nodes
+    a.environment["DOVETAILD_REDIS_LISTEN"] = (
+        f"127.0.0.1:{free_port(cluster.taken)}")
+    try:
+        for node in (a, b):
+            restart(cluster, node)
+        expect(cluster, a, "set read b s --r 2 --quorums strict")
+        for command, text in zip(WAITING, (
+                "start or remove c", "unreachable: c", "c cannot be reached")):
+            expect_refusal(cluster, a, command, text)
+        restart(cluster, c)
+        cluster.wait_until_met()
+        # A script runs each only once, and relies on the step afterwards.
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            finished, voted, enabled = pool.map(
+                lambda command: cluster.run(command.split(), a)
+                and cluster.view(a), WAITING)
+        harness.require(not finished["pending_features"], finished)
+        harness.require(voted["epoch"] == 2, voted)
+        harness.require(enabled["redis"], enabled)
+        for command in WAITING:
+            cluster.run(command.split(), a)
+        harness.require(cluster.view(a)["epoch"] == 2, "a second vote")
+    finally:
+        cluster.kill_all()
 
 
 def new_cluster(options, directory):
     with Cluster(options.bin, directory) as cluster:
         a, b, c = cluster.nodes
-        expect_types(cluster, True)
+        expect_types(cluster)
         expect_pending(cluster, set())
-        harness.require(not cluster.view(a)["redis"], "Redis is opt-in")
+        harness.require(not cluster.view(a)["redis"],
+                        "Redis support is enabled without a Redis port")
         cluster.join("d")
         restart(cluster, b, wipe=True)
-        expect_types(cluster, True)
+        expect_types(cluster)
         cluster.kill(c)
         restart(cluster, a)
         cluster.run("grant client/web read b".split(), a)
@@ -94,29 +121,24 @@ def grown_from_released_node(options, directory):
     """Its only founder is wiped, and starts with its first settings."""
     cluster = Cluster(options.bin, directory, names=("a",), name="kept")
     a, = cluster.nodes
-    unpack("cmake", "5aa9710", "stopped", directory)
+    unpack(options.cmake, "5aa9710", "stopped", directory)
     os.rename(os.path.join(directory, "data"), a.data)
     with cluster:
+        expect_pending(cluster, set())
+        origin = cluster.view(a)["origin"]
         b = cluster.join("b")
         expect(cluster, a, "cluster join b")
         expect(cluster, a, "cluster commit")
-        expect(cluster, b, "cluster status", "epoch 2")
+        expect(cluster, b, "cluster status", "with 2 members")
         restart(cluster, a, wipe=True)
-        expect(cluster, a, "cluster status", f"run `dovetail {FINISH}`")
-        expect_types(cluster, False)
-        cluster.kill(b)
-        restart(cluster, a)
-        cluster.run("grant client/web read b".split(), a)
-        refused = cluster.run(FINISH.split(), a, check=False)
-        harness.require(refused.returncode == 1
-                        and "node b is unreachable" in refused.stderr, refused)
-        restart(cluster, b)
-        expect(cluster, a, FINISH)
-        expect_types(cluster, True)
+        expect(cluster, a, "cluster status", "with 2 members")
+        harness.require(cluster.view(a)["origin"] == origin, "another origin")
+        expect_types(cluster)
+        cluster.run(FINISH.split(), a)
 
 
 def wiped_majority_restarts(options, directory):
-    """It cannot know that the cluster has write times, and still needs them."""
+    """It does not know its configuration, and still needs write times."""
     with Cluster(options.bin, directory) as cluster:
         a, b, c = cluster.nodes
         expect_pending(cluster, set())
@@ -135,155 +157,97 @@ def wiped_majority_restarts(options, directory):
         harness.require("new" in read, f"the later write is lost: {read}")
 
 
-def expect_verdict(options, cluster, old_node):
-    """A cluster with all features refuses exactly the nodes that lack one."""
-    if options.added:
-        harness.wait_until(lambda: "earlier release" in old_node.log_tail(),
-                           "refusal")
-    else:
-        wait_linked(cluster)
+def upgrade_in_turn(options, cluster):
+    """The nodes run 0.4.0. No command helps, and the last node goes on working
+    beside the others."""
+    *others, last = cluster.nodes
+    cluster.binaries = options.bin
+    for node in others:
+        restart(cluster, node)
+        cluster.wait_until_met()
+    expect_pending(cluster, {NEW_FEATURE}, others)
+    # It only waits. The first vote needs all members, the old one too.
+    expect(cluster, others[0], "cluster enable-votes")
+    expect_types(cluster)
+    expect_same_configuration(cluster)
+    expect_refusal(cluster, others[0], FINISH,
+                   f"node {last.name} runs an earlier release")
+    restart(cluster, last)
+    expect_pending(cluster, set())
+    Cluster.wait_until_founded(cluster)
+    cluster.run(FINISH.split(), others[0])
 
 
-def rolling_upgrade(options, directory):
-    with Cluster(options.old, directory) as cluster:
-        cluster.binaries = options.bin
-        a, b, c = cluster.nodes
+def old_node_beside_new_ones(options, directory):
+    with Cluster(previous_release.binaries(), directory) as cluster:
+        a, _, c = cluster.nodes
         expect(cluster, a, "set add b s x --w all")
-        restart(cluster, a)
-        restart(cluster, b, wipe=True)
-        if options.added:
-            expect(cluster, a, FINISH, "node c runs an earlier release")
-        restart(cluster, c)
-        wait_linked(cluster)
-        expect_types(cluster, options.release != "0.1.1")
-        expect_pending(cluster, options.added)
-        expect(cluster, a, "json write b k {}",
-               FINISH if "json" in options.added else "")
-        expect(cluster, a, "grant client/web read b")
-        expect(cluster, a, "cluster enable-redis")
-        for binaries in (options.old, options.bin):
-            for node in cluster.nodes:
-                restart(cluster, node, binaries)
-                expect(cluster, node, "set read b s --r all", "{x}")
-        expect(cluster, a, FINISH)
-        expect_pending(cluster, set())
-        restart(cluster, c, options.old, wipe=True)
-        expect_verdict(options, cluster, c)
+        upgrade_in_turn(options, cluster)
+        expect(cluster, c, "set read b s --r all", "{x}")
+        restart(cluster, c, previous_release.binaries(), wipe=True)
+        harness.wait_until(lambda: "earlier release" in c.log_tail(),
+                           "the old node to be refused")
+
+
+def unfinished(options, directory, archive):
+    """`cluster upgrade finish` never ran after the upgrade to 0.4.0."""
+    cluster = Sample(options, archive, directory)
+    cluster.binaries = previous_release.binaries()
+    with cluster:
+        upgrade_in_turn(options, cluster)
+
+
+def unfinished_from_0_3_0(options, directory):
+    unfinished(options, directory, "unfinished-0.3.0")
+
+
+def unfinished_from_0_1_1(options, directory):
+    unfinished(options, directory, "unfinished-0.1.1")
 
 
 def old_node_in_new_cluster(options, directory):
     with Cluster(options.bin, directory, names=("a",)) as cluster:
-        cluster.binaries = options.old
+        cluster.binaries = previous_release.binaries()
         b = cluster.join("b")
-        expect_verdict(options, cluster, b)
+        harness.wait_until(lambda: "earlier release" in b.log_tail(),
+                           "the old node to be refused")
         cluster.binaries = options.bin
         restart(cluster, b)
-        expect_types(cluster, True)
-
-
-def old_programs_beside_documents(options, directory):
-    with Cluster(options.bin, directory) as cluster:
-        a = cluster.nodes[0]
-        edge = os.path.join(directory, "edge")
-
-        def run(binaries, command):
-            # An edge remembers its nodes.
-            saved = edge in command and not command.startswith("edge open")
-            done = subprocess.run(
-                [os.path.join(binaries, "dovetail"), *command.split(),
-                 *([] if saved else ["--node", a.address])],
-                capture_output=True, text=True, check=False)
-            harness.require(done.returncode == 0, f"{command}: {done.stderr}")
-            return done.stdout
-
-        expect(cluster, a, 'json write b doc {"a":1} --w all')
-        run(options.old, f"edge open {edge}")
-        run(options.old, f"edge subscribe {edge} b")
-        for element in "xy":  # by comparison, then from the journal
-            run(options.bin, "json increment b doc /a 1 --w all")
-            run(options.bin, f"set add b s {element} --w all")
-            run(options.old, f"edge sync {edge}")
-            harness.require(element in run(
-                options.old, f"--edge {edge} set read b s"), "the set arrives")
-        knows_json = "json" not in options.added
-        for command in ("keys b", "export b", f"--edge {edge} keys b"):
-            printed = run(options.old, command)
-            harness.require(
-                "set" in printed and ("doc" in printed) == knows_json, printed)
-        if not knows_json:
-            harness.wait_until(lambda: "omitted the json keys" in a.log_tail(),
-                               "the log message")
-        run(options.bin, f"edge sync {edge}")
-        read = run(options.bin, f"--json --edge {edge} json read b doc")
-        harness.require('{"a":3}' in read, "the upgrade")
+        expect_types(cluster)
 
 
 def wiped_founder_among_old_nodes(options, directory):
-    with Cluster(options.old, directory, names=("a",)) as cluster:
+    """On its empty disk, it must not enable what its cluster lacks."""
+    with Cluster(previous_release.binaries(), directory,
+                 names=("a",)) as cluster:
         a, b = cluster.nodes[0], cluster.join("b")
         expect(cluster, a, "cluster join b")
         expect(cluster, a, "cluster commit")
-        expect(cluster, b, "cluster status", "epoch 2")
-        for binaries in (options.bin, options.old):
-            restart(cluster, a, binaries, wipe=binaries == options.bin)
-            # It closes its ports for a moment when it adopts the ring.
-            harness.wait_until(lambda: "epoch 2" in cluster.run(
-                ["cluster", "status"], a, check=False).stdout, "the ring")
-            wait_linked(cluster)
-
-
-def downgrade_with_write_times(options, directory):
-    """A new disk stores them before it knows that its cluster lacks them."""
-    with Cluster(options.old, directory) as cluster:
-        a = cluster.nodes[0]
-        cluster.kill_all()
+        expect(cluster, b, "cluster status", "with 2 members")
         restart(cluster, a, options.bin, wipe=True)
-        expect(cluster, a, "set add b s x --w 1")
-        cluster.kill(a)
-        cluster.launch(a)
-        harness.wait_until(lambda: not a.running(), "the refusal")
-        harness.require("with write times" in a.log_tail(), a.log_tail())
-        restart(cluster, a, options.bin)
-        expect(cluster, a, "set read b s --r 1", "{x}")
+        expect(cluster, a, "cluster status", "with 2 members")
+        expect_types(cluster)
+        expect_pending(cluster, {NEW_FEATURE}, [a])
 
 
-def downgrade_without_one_founder(options, directory):
-    """The others never learn that their cluster is not a new one."""
-    cluster = Cluster(options.old, directory)
-    started = cluster.nodes[:2]
-    try:
-        for element, binaries in zip("xyz", (None, options.bin, None)):
-            cluster.kill_all()
-            for node in started:
-                restart(cluster, node, binaries)
-            expect(cluster, started[0], f"set add b s {element} --w 2")
-        expect(cluster, started[1], "set read b s --r 2", "{x, y, z}")
-    finally:
-        cluster.kill_all()
+CASES = {case.__name__: case for case in (
+    waiting_commands, new_cluster, grown_from_released_node,
+    wiped_majority_restarts, old_node_beside_new_ones, unfinished_from_0_3_0,
+    unfinished_from_0_1_1, old_node_in_new_cluster,
+    wiped_founder_among_old_nodes)}
 
 
 def test(options, directory):
-    cases = [new_cluster, grown_from_released_node, wiped_majority_restarts]
-    if options.mixed:
-        options.old = previous_release.binaries(options.release)
-        # Empty until the release in development has a default feature.
-        options.added = (
-            first_features(options, options.bin, f"{directory}/new")
-            - first_features(options, options.old, f"{directory}/old"))
-        print("added since then:", *sorted(options.added), flush=True)
-        cases = [rolling_upgrade, old_node_in_new_cluster,
-                 old_programs_beside_documents, wiped_founder_among_old_nodes,
-                 downgrade_with_write_times, downgrade_without_one_founder]
-    for case in cases:
-        print(case.__name__, flush=True)
-        os.mkdir(os.path.join(directory, case.__name__))
-        case(options, os.path.join(directory, case.__name__))
+    for name in options.cases or CASES:
+        print(name, flush=True)
+        os.mkdir(os.path.join(directory, name))
+        CASES[name](options, os.path.join(directory, name))
     return []
 
 
 if __name__ == "__main__":
     parser = harness.parser_of(__doc__)
-    parser.add_argument("--mixed", action="store_true")
-    parser.add_argument("--release", choices=previous_release.BEFORE_0_4_0,
-                        default="0.3.0")
-    sys.exit(harness.run("upgrade", parser, test, "features are as expected"))
+    parser.add_argument("--cmake", default="cmake")
+    parser.add_argument("cases", nargs="*", metavar="CASE",
+                        help=", ".join(CASES))
+    sys.exit(harness.run("upgrade", parser, test, "no command was needed"))

@@ -1,12 +1,12 @@
 #!/usr/bin/env python3
-"""What could be said to a release can be said to what is built here.
+"""What could be said to the previous release can be said to this build.
 
   python3 tests/released/words_test.py --bin build/dev/bin --wire PROGRAM
   ... --record DIRECTORY      # of a new release: writes down its words
 
 The words are the commands, flags and arguments of `dovetail` and `dovetaild`,
 read from their --help, and the methods and fields of the schemas (wire_words.cc
-prints them). Each release has them in commands.txt and wire.txt. There may be
+prints them). That release has them in commands.txt and wire.txt. There may be
 more now, but what was there must be as it was.
 """
 
@@ -19,12 +19,16 @@ from typing import Iterable, Iterator
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, HERE)
-from releases import RELEASES, report  # noqa: E402
+from releases import PREVIOUS, report  # noqa: E402
 
 # "  --node,--nodes TEXT=... (Env:...)", "  --sloppy Excludes: --strict".
 OPTION = re.compile(r"^  (-[^\s]+)(?: ([A-Z]{2,})\S*)?( REQUIRED)?", re.M)
 USAGE = re.compile(r"^Usage: \S+ (?:[a-z][\w-]* )*?\[OPTIONS\](.*)$", re.M)
 COMMAND = re.compile(r"^  ([a-z][\w-]*) ", re.M)
+# Only `dovetail backup restore` sets these, so the node's --help omits them.
+HIDDEN = ("--restore VALUE", "--more-backups", "--ttls-compared", "--failback")
+# The previous release still served the clients of 0.1.0 to 0.3.0.
+WITHDRAWN = ("clients: protocol 2", "clients: protocol 3")
 
 
 def output(command: list[str]) -> str:
@@ -57,6 +61,16 @@ def commands(binary: str, path: tuple[str, ...]) -> Iterator[str]:
 def all_commands(binaries: str) -> list[str]:
     return [line for name in ("dovetaild", "dovetail")
             for line in commands(os.path.join(binaries, name), (name,))]
+
+
+def hidden_flags(binaries: str) -> Iterator[str]:
+    """Those that the node accepts. The unknown flag keeps it from starting."""
+    for flag in HIDDEN:
+        done = subprocess.run(
+            [os.path.join(binaries, "dovetaild"), *flag.split(), "--unknown"],
+            capture_output=True, text=True, check=False)
+        if "argument was not expected: --unknown\n" in done.stderr:
+            yield f"dovetaild {flag}"
 
 
 def takes_as_much(then: str, now: str) -> bool:
@@ -94,8 +108,8 @@ def lost_commands(then: Iterable[str], now: Iterable[str]) -> Iterator[str]:
             yield f"needed now, and was not: {line}"
 
 
-def lines_of(release: str, name: str) -> list[str]:
-    with open(os.path.join(HERE, release, name), encoding="utf-8") as file:
+def lines_of(name: str) -> list[str]:
+    with open(os.path.join(HERE, PREVIOUS, name), encoding="utf-8") as file:
         return file.read().splitlines()
 
 
@@ -110,18 +124,16 @@ def main() -> int:
     parser.add_argument("--wire", required=True)
     parser.add_argument("--record")
     options = parser.parse_args()
-    said = all_commands(options.bin)
+    said = [*all_commands(options.bin), *hidden_flags(options.bin)]
     wire = output([options.wire]).splitlines()
     if options.record:
         record(options.record, "commands.txt", said)
         record(options.record, "wire.txt", wire)
         return 0
-    found: list[str] = []
-    for release in RELEASES:
-        found += lost_commands(lines_of(release, "commands.txt"), said)
-        found += [f"gone, or of another number or type: {line}"
-                  for line in lines_of(release, "wire.txt")
-                  if line not in set(wire)]
+    found = list(lost_commands(lines_of("commands.txt"), said))
+    found += [f"gone, or of another number or type: {line}"
+              for line in lines_of("wire.txt")
+              if line not in {*wire, *WITHDRAWN}]
     return report(
         found, f"{len(said)} words of commands, {len(wire)} of the wire")
 

@@ -98,7 +98,6 @@ TEST_CASE("Check bytes: a flipped kind is repaired in every layout") {
   for (crdt::Operation write : AmbiguousWrites()) {
     CAPTURE(crdt::ToString(write.object));
     Cluster cluster(2, 1, options);
-    cluster.Enable({Feature::kStrings, Feature::kLists, Feature::kCheckBytes});
     for (const char* field : {"inline", "own row"}) {
       if (!write.fields.empty()) write.fields[0].name = field;
       Do(cluster, kB, write);
@@ -108,23 +107,27 @@ TEST_CASE("Check bytes: a flipped kind is repaired in every layout") {
   }
 }
 
-TEST_CASE("Check bytes: the scrub adds them once the upgrade is finished") {
+TEST_CASE("Check bytes: the scrub adds them to rows of release 0.1.1") {
   for (const size_t inline_leaves : {1U, 16U}) {
     ShardOptions options;
     options.inline_leaves_max = inline_leaves;
     for (crdt::Operation write : AmbiguousWrites()) {
       CAPTURE(crdt::ToString(write.object));
       Cluster cluster(2, 1, options);
-      cluster.Enable({Feature::kStrings, Feature::kLists});
-      cluster.at(kB).HandleFeatures(
-          {Feature::kStrings, Feature::kLists, Feature::kCheckBytes});
       Do(cluster, kA, write);
       if (!write.fields.empty()) write.fields[0].name = "g";
       Do(cluster, kA, write);
       REQUIRE(cluster.Settle().has_value());
-      cluster.Scrub(kA);
-      CHECK(RowsWithCheckBytes(cluster.disk(kA)) == 0);
-      cluster.Enable({Feature::kCheckBytes});
+      cluster.Crash(kA);
+      for (auto [key, row] :
+           sim::SimDisk::Keys(cluster.disk(kA).keys(Family::kRows))) {
+        if (!HasCheckByte(row)) continue;
+        row[0] = crdt::kCodecVersion;
+        row.pop_back();
+        cluster.disk(kA).Damage(key, row);
+      }
+      REQUIRE(cluster.Start(kA).ok());
+      REQUIRE(RowsWithCheckBytes(cluster.disk(kA)) == 0);
       cluster.Scrub(kA);
       CHECK(RowsWithCheckBytes(cluster.disk(kA)) > 0);
       CHECK((cluster.disk(kA).keys(Family::kRows) ==

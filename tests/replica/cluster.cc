@@ -52,10 +52,13 @@ Cluster::Cluster(uint32_t nodes, uint32_t partitions, ShardOptions options)
     : Cluster(Placement(nodes, partitions), options) {}
 
 Cluster::Cluster(Placement placement, ShardOptions options)
-    : options_(options), placement_(std::move(placement)) {
+    : placement_(std::move(placement)) {
   const auto nodes = static_cast<uint32_t>(placement_.members().size());
   nodes_.resize(nodes);
-  for (Node& node : nodes_) node.disk = std::make_unique<sim::SimDisk>();
+  for (Node& node : nodes_) {
+    node.disk = std::make_unique<sim::SimDisk>();
+    node.options = std::make_unique<ShardOptions>(options);
+  }
   for (uint32_t i = 0; i < nodes; ++i) {
     nodes_[i].region = placement_.RegionOf(NodeId{i});
     DOVETAIL_CHECK(Start(i).ok());
@@ -72,16 +75,16 @@ void Cluster::Part(uint32_t a, uint32_t b) {
 }
 
 void Cluster::Meet(uint32_t a, uint32_t b) {
-  at(a).HandlePeerUp(NodeId{b}, NowAt(a), nodes_[b].actor, FeatureSet::All());
-  at(b).HandlePeerUp(NodeId{a}, NowAt(b), nodes_[a].actor, FeatureSet::All());
+  at(a).HandlePeerUp(NodeId{b}, NowAt(a), nodes_[b].actor);
+  at(b).HandlePeerUp(NodeId{a}, NowAt(b), nodes_[a].actor);
   EndTurn(a);
   EndTurn(b);
 }
 
-void Cluster::Enable(FeatureSet features) {
-  features_.Add(features);
+void Cluster::SetFlags(const ClusterFlags& flags) {
+  flags_ = flags;
   for (uint32_t node = 0; node < size(); ++node) {
-    if (running(node)) at(node).HandleFeatures(features_);
+    if (running(node)) at(node).HandleFlags(flags_);
   }
 }
 
@@ -103,17 +106,15 @@ absl::Status Cluster::Start(uint32_t node) {
   n.actor = actor;
   DOVETAIL_RETURN_IF_ERROR(RecordActor(*n.storage, actor));
   n.shard = std::make_unique<Shard>(
-      options_, placement_,
+      *n.options, placement_,
       Shard::Identity{NodeId{node}, actor, 0, 1, n.region}, *n.storage);
-  n.shard->HandleFeatures(features_);
+  n.shard->HandleFlags(flags_);
   DOVETAIL_RETURN_IF_ERROR(n.shard->Open(NowAt(node)));
   if (!indexes_.empty()) n.shard->HandleIndexes(indexes_, NowAt(node));
   for (uint32_t peer = 0; peer < size(); ++peer) {
     if (peer == node || !running(peer)) continue;
-    n.shard->HandlePeerUp(NodeId{peer}, NowAt(node), nodes_[peer].actor,
-                          FeatureSet::All());
-    at(peer).HandlePeerUp(NodeId{node}, NowAt(peer), n.actor,
-                          FeatureSet::All());
+    n.shard->HandlePeerUp(NodeId{peer}, NowAt(node), nodes_[peer].actor);
+    at(peer).HandlePeerUp(NodeId{node}, NowAt(peer), n.actor);
     EndTurn(peer);
   }
   EndTurn(node);

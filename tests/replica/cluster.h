@@ -53,6 +53,7 @@ class Cluster {
   };
 
   Shard& at(uint32_t node) { return *nodes_[node].shard; }
+  ShardOptions& options(uint32_t node) { return *nodes_[node].options; }
   sim::SimDisk& disk(uint32_t node) { return *nodes_[node].disk; }
   // Lines for its log since the test began.
   const std::vector<std::string>& said(uint32_t node) const {
@@ -124,7 +125,9 @@ class Cluster {
   void Tell(uint32_t node);
   const Placement& placement() const { return placement_; }
   // For all nodes, also after a restart.
-  void Enable(FeatureSet features);
+  // Documents, conditions, queries and folds need a complete configuration.
+  void SetFlags(const ClusterFlags& flags);
+  void Complete() { SetFlags({true, flags_.redis, flags_.features}); }
   void SetIndexes(std::vector<IndexDefinition> indexes);
   void Advance(absl::Duration by);  // fires timers on the way
   void Crash(uint32_t node, size_t losing_batches = 0);
@@ -161,6 +164,7 @@ class Cluster {
     // the fsync does not cover.
     bool fsynced = false;
     std::vector<std::string> said;
+    std::unique_ptr<ShardOptions> options;
   };
   // If it is `quick`, `step` must not touch the storage of the node.
   void HoldToQuick(uint32_t node, bool quick, absl::FunctionRef<void()> step);
@@ -171,9 +175,8 @@ class Cluster {
             static_cast<uint64_t>(static_cast<int64_t>(wall_ms_) + off)};
   }
 
-  ShardOptions options_;
   Placement placement_;
-  FeatureSet features_;
+  ClusterFlags flags_;
   std::vector<IndexDefinition> indexes_;
   std::vector<Node> nodes_;
   std::deque<InFlight> network_;

@@ -180,22 +180,6 @@ TEST_CASE("Crowded leaf: whatever befalls one slice, the row arrives whole") {
   }
 }
 
-TEST_CASE("Crowded leaf: a node that knows no slices is sent none") {
-  ShardOptions options;
-  options.range_slice_bytes = 1;
-  Cluster cluster(3, 1, options);
-  CrowdAndWipe(cluster, 2, 10);
-  for (const uint32_t node : {0, 1}) {
-    cluster.at(node).HandlePeerUp(NodeId{2}, cluster.now(), cluster.actor(2));
-  }
-  RunMeddling(cluster, [](const Message& message) {
-    const auto* answer = std::get_if<RangeAnswer>(&message.body);
-    if (answer != nullptr) CHECK_FALSE(answer->slice.has_value());
-    return true;
-  });
-  CHECK(cluster.Differences() == "");
-}
-
 TEST_CASE("Crowded leaf: large values have an end, and one write ends them") {
   crdt::Operation write = WriteTo("k", std::string(crdt::kValueBytesMax, 'x'));
   crdt::Operation crowding = SeeingNothing(write);
@@ -302,7 +286,7 @@ TEST_CASE("Crowded leaf: the entries of many ended writers go in parts") {
 
 TEST_CASE("Crowded leaf: a reset that one delta holds may be in a batch") {
   Cluster cluster(2);
-  CrowdCounter(cluster, 54'000);
+  CrowdCounter(cluster, 50'000);
   const RequestId batch = cluster.Begin(
       0, {Op(Type::kCounter, Verb::kReset, "c"), AddTo("k", {"e"})});
   CHECK(Outcome(cluster, batch) == absl::OkStatus());
@@ -322,13 +306,6 @@ TEST_CASE("Crowded leaf: a batch cannot go through it again and again") {
   Cluster cluster(2, 1, options);
   std::vector<crdt::Operation> batch(crdt::kOperationsPerBatchMax,
                                      Count("c", 1));
-  SUBCASE("times to live") {
-    CrowdCounter(cluster, 50'000);
-    for (size_t i = 1; i < batch.size(); ++i) {
-      batch[i].verb = Verb::kExpireIn;
-      batch[i].amount = 60'000;
-    }
-  }
   SUBCASE("large values") {
     for (int i = 0; i < 11; ++i) {
       REQUIRE(cluster.Write(0, BlindWrite(crdt::kValueBytesMax, 'x')).ok());

@@ -48,17 +48,12 @@ void FillWithRemoved(Cluster& cluster) {
   REQUIRE(cluster.Write(0, OnRwset(Verb::kAdd, {"z"})).ok());
 }
 
-TEST_CASE("Dear requests: an owner is told whose they are, if it knows that") {
-  for (const bool knows : {false, true}) {
-    Cluster cluster(OwnedByThree(), {});
-    cluster.at(kOwnsNothing)
-        .HandlePeerUp(NodeId{0}, cluster.now(), cluster.actor(0),
-                      knows ? FeatureSet{Feature::kClientTags} : FeatureSet());
-    cluster.BeginRead(kOwnsNothing, WholeRwset(), AskedBy(kAnn));
-    const Message& sent = cluster.network().back().message;
-    REQUIRE(std::holds_alternative<Forward>(sent.body));
-    CHECK(sent.client == (knows ? kAnn : ClientTag::kNone));
-  }
+TEST_CASE("Dear requests: an owner is told whose they are") {
+  Cluster cluster(OwnedByThree(), {});
+  cluster.BeginRead(kOwnsNothing, WholeRwset(), AskedBy(kAnn));
+  const Message& sent = cluster.network().back().message;
+  REQUIRE(std::holds_alternative<Forward>(sent.body));
+  CHECK(sent.client == kAnn);
 }
 
 TEST_CASE("Dear requests: questions name their client for large pages only") {

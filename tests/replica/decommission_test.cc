@@ -8,9 +8,7 @@
 #include <vector>
 
 #include "absl/status/status.h"
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "replica/maybe.h"
 #include "tests/replica/cluster.h"
 #include "tests/replica/counter_stories.h"
 
@@ -31,108 +29,33 @@ Placement RingOfFirst(uint32_t nodes, uint64_t epoch) {
   return {epoch, members, {row}, 0};
 }
 
-// C has added to "c", and was then isolated and removed, which it does not know
-// yet. The members have reset the counter and retired C's entry, as they do
-// if one of them runs 0.2.0 and so vouches for the end of C's process.
-struct RemovedNode {
-  RemovedNode() {
-    cluster.Crash(kA);
-    REQUIRE(RecordActor(*std::make_unique<sim::SimStorage>(cluster.disk(kA)),
-                        cluster.actor(kC))
-                .ok());
-    REQUIRE(cluster.Start(kA).ok());
-    cluster.Enable({Feature::kStrings, Feature::kLists});
-    Do(cluster, kC, Count("c", 5));
-    cluster.DeliverAll();
-    CutOff(cluster, kC);
-    cluster.Announce(RingOfFirst(2, 2));
-    cluster.Tell(kA);
-    cluster.Tell(kB);
-    ResetAndRetire();
-  }
-  void ResetAndRetire() {
-    Do(cluster, kA, kReset);
-    Live(cluster, 60, Without(kC));
-    REQUIRE(Rows(cluster, kA) == 0);
-  }
-  std::string FinalValue() {
-    Live(cluster, 30);
-    return cluster.Show(kA, Type::kCounter, "c");
-  }
+// A's disk has a record of C's process, as a copy of C's disk would. So once C
+// is isolated and removed, the members consider that process terminated.
+TEST_CASE("Decommission: a reset keeps what it has not seen") {
+  Cluster cluster(3);
+  cluster.Crash(kA);
+  REQUIRE(RecordActor(*std::make_unique<sim::SimStorage>(cluster.disk(kA)),
+                      cluster.actor(kC))
+              .ok());
+  REQUIRE(cluster.Start(kA).ok());
+  Do(cluster, kC, Count("old", 5));
+  cluster.DeliverAll();
+  CutOff(cluster, kC);
+  cluster.Announce(RingOfFirst(2, 2));
+  cluster.Tell(kA);
+  cluster.Tell(kB);
+  Do(cluster, kA, Op(Type::kCounter, Verb::kReset, "old"));
+  Live(cluster, 60, Without(kC));
+  REQUIRE(Rows(cluster, kA) == 0);
 
-  Cluster cluster{3};
-};
-
-TEST_CASE_FIXTURE(RemovedNode,
-                  "Decommission: an isolated node refuses increments") {
-  cluster.Tell(kC);
-  const std::pair<Type, std::vector<crdt::Field>> targets[] = {
-      {Type::kCounter, {}},
-      {Type::kString, {}},
-      {Type::kMap, {{"f", Type::kCounter}}},
-      {Type::kMap, {{"f", Type::kString}}},
-      {Type::kSortedSet, {{"f", Type::kScore}}}};
-  const uint64_t minted = cluster.at(kC).stats().operations_minted;
-  for (const auto& [type, fields] : targets) {
-    crdt::Operation increment = Op(type, Verb::kAdd, "c");
-    increment.fields = fields;
-    increment.amount = 2;
-    CAPTURE(crdt::ToString(increment.object));
-    const absl::Status status = cluster.Write(kC, increment).status();
-    CHECK(absl::StrContains(status.message(), "has left the cluster"));
-    CHECK_FALSE(MayHaveTakenEffect(status));
-  }
-  CHECK(cluster.at(kC).stats().operations_minted == minted);
-}
-
-TEST_CASE_FIXTURE(RemovedNode, "Decommission: other writes are handed off") {
-  cluster.Tell(kC);
-  Do(cluster, kC, AddTo("s", {"x"}));
-  crdt::SessionWriter session(crdt::MakeActorId(crdt::ActorKind::kSession, 1));
-  CHECK(cluster.WriteOnce(kC, *session.Prepare({Count("c", 2)}, {})).ok());
-  Join(cluster, kC);
-  CHECK(FinalValue() == "2");
-  CHECK(cluster.Show(kA, Type::kSet, "s") == "{x}");
-}
-
-TEST_CASE_FIXTURE(RemovedNode,
-                  "Decommission: increments count after it returns") {
-  cluster.Tell(kC);
-  Join(cluster, kC);
-  SUBCASE("as a former member") {}
-  SUBCASE("as a member") {
-    Do(cluster, kC, Count("c", 1));
-    DeliverOnlyTo(cluster, {kA, kB});
-    CutOff(cluster, kC);
-    ResetAndRetire();
-    cluster.Place(RingOfFirst(3, 3));
-    Join(cluster, kC);
-  }
-  Do(cluster, kC, Count("c", 2));
-  CHECK(FinalValue() == "2");
-}
-
-TEST_CASE_FIXTURE(RemovedNode,
-                  "Decommission: a reset keeps what it has not seen") {
   cluster.Tell(kC);
   Join(cluster, kC);
   Do(cluster, kC, Count("c", 1));
   DeliverOnlyTo(cluster, {kA, kB});
   Do(cluster, kA, kReset);
   Do(cluster, kC, Count("c", 2));
-  CHECK(FinalValue() == "2");
-}
-
-TEST_CASE_FIXTURE(RemovedNode, "Decommission: a pending increment fails") {
-  Join(cluster, kC);
-  const RequestId id = cluster.Begin(kC, {Count("c", 2)}, Cluster::W(2));
-  cluster.DeliverAll();
-  cluster.Tell(kC);
-  cluster.DeliverAll();
-  const std::optional<ClientReply> reply = cluster.Take(id);
-  REQUIRE(reply.has_value());
-  CHECK(absl::StrContains(reply->body.status().message(), "has been removed"));
-  CHECK(MayHaveTakenEffect(reply->body.status()));
+  Live(cluster, 30);
+  CHECK(cluster.Show(kA, Type::kCounter, "c") == "2");
 }
 
 TEST_CASE(

@@ -21,10 +21,8 @@ struct DefaultLevels {
   using Operations = std::vector<crdt::Operation>;
 
   explicit DefaultLevels(bool has_protocol_5 = true) {
-    FeatureSet features = kDefaultFeatures;
-    features.Add(kRedisFeatures);
-    if (has_protocol_5) features.Add(kAutomaticFeatures);
-    cluster.Enable(features);
+    cluster.SetFlags(
+        {true, true, has_protocol_5 ? FeatureSet::All() : FeatureSet()});
     Pass(2);
   }
 

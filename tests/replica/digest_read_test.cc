@@ -104,18 +104,6 @@ TEST_CASE("Digest reads: a removal compares rows") {
                   .rows_digest);
 }
 
-TEST_CASE("Digest reads: an earlier release is sent no digest") {
-  ColdOwners owners(WriteTo("k", "v"));
-  Cluster& cluster = owners.cluster;
-  for (const uint32_t peer : {1U, 2U}) {
-    cluster.at(0).HandlePeerUp(
-        NodeId{peer}, cluster.now(), cluster.actor(peer),
-        FeatureSet::All().Without({Feature::kDigestReads}));
-  }
-  CHECK(owners.Read().ok());
-  CHECK(owners.Confirmed() == 0);
-}
-
 TEST_CASE("Digest reads: a write to a key with the same tag makes rows count") {
   ColdOwners owners(WriteTo("{t}a", "v"));
   REQUIRE(owners.cluster.Write(0, WriteTo("{t}b", "w")).ok());

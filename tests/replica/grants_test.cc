@@ -172,21 +172,10 @@ TEST_CASE("Grants: a call is confirmed when its events have come") {
   CHECK((owner.Heard() == Kind::kGranted));
 }
 
-TEST_CASE("Redis: no string is named to peers before the cluster is opened") {
+TEST_CASE("Redis: a node stores its keys before it hears that it is enabled") {
   Cluster cluster(3, 8);
   crdt::Operation write = Op(crdt::Type::kString, crdt::Verb::kWrite, "k");
-  CHECK(absl::StrContains(cluster.Write(0, write).status().message(),
-                          "upgrade finish"));
-  crdt::ReadSpec spec;
-  spec.object = write.object;
-  CHECK(absl::IsInvalidArgument(cluster.Read(0, spec, Cluster::R(3)).status()));
-  const RequestId listing =
-      cluster.BeginList(0, {"b", "", write.object}, Cluster::R(3));
-  CHECK(absl::IsInvalidArgument(cluster.Take(listing).value().body.status()));
-  CHECK(cluster.network().empty());
-
-  // Who has not heard of the opening yet takes what comes of it.
-  cluster.at(0).HandleFeatures(kRedisFeatures);
+  cluster.at(0).HandleFlags({.redis = true});
   for (const char* key : {"a", "b", "c"}) {
     write.object = {"redis:0", key, crdt::Type::kString};
     REQUIRE(cluster.Write(0, write).ok());

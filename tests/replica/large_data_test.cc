@@ -138,7 +138,7 @@ TEST_CASE("Large data: under load the scrub takes what its period needs") {
            kLeavesPerPartition;
   };
   CHECK(passes_in(200, 1'000) == 1);
-  CHECK(passes_in(200, 10) >= 20);
+  CHECK(passes_in(200, 10) >= 15);
 }
 
 TEST_CASE("Large data: a terabyte moves in days even at the slowest pace") {

@@ -129,20 +129,6 @@ TEST_CASE("Many writers: a lost base costs one whole summary, and no write") {
   CHECK(crowd.cluster.Differences() == "");
 }
 
-TEST_CASE("Many writers: a peer of an earlier release is told all of it") {
-  Crowd crowd;
-  Cluster& cluster = crowd.cluster;
-  cluster.at(0).HandlePeerUp(NodeId{1}, cluster.now(), cluster.actor(1));
-  crowd.Write();
-  crowd.Live(3, [](const Cluster::InFlight& item) {
-    const auto* const summary = std::get_if<Summary>(&item.message.body);
-    if (summary != nullptr && item.to == NodeId{1}) CHECK(!summary->abridged);
-    return Is<Replicate>(item);
-  });
-  CHECK(crowd.intervals > 2000);
-  CHECK(cluster.Differences() == "");
-}
-
 TEST_CASE("Many writers: after a start whole summaries come one by one") {
   Crowd crowd(64, 40'000);
   crowd.cluster.Crash(1);

@@ -66,7 +66,7 @@ TEST_CASE("Removal: it takes what its coordinator has missed, unless R is 1") {
 
 // Node 1 has just become the only owner, and has received nothing from node 0.
 void MoveToEmptyOwner(Moving& world, const crdt::Operation& write) {
-  world.cluster.Enable({Feature::kJson});
+  world.cluster.Complete();
   world.Rounds(1);
   REQUIRE(world.cluster.Write(0, write).ok());
   world.cluster.DeliverAll();

@@ -380,19 +380,15 @@ TEST_CASE("RocksStorage: a layout of another version is left alone") {
   CHECK(absl::StrContains(refused.status().message(), "only layout 1"));
 }
 
-TEST_CASE("RocksStorage: write times change the layout, also of checkpoints") {
+TEST_CASE("RocksStorage: the layout from before write times still opens") {
   const TemporaryDirectory root;
   const std::string path = root.path() + "/data";
   const std::string copy = root.path() + "/copy";
-  WriteBatch batch;
-  batch.Put(Family::kRows, "k", "v");
-  REQUIRE(OpenRocks(path)->Commit(batch, CommitMode::kSynced).ok());
-  CHECK_FALSE(OpenRocks(path)->has_write_times());
-  batch.NoteWriteTimes();
-  REQUIRE(OpenRocks(path)->Commit(batch, CommitMode::kSynced).ok());
+  OpenRocks(path);
+  std::ofstream(path + "/" + kFormatFile)
+      << "dovetail data directory, layout 1\n";
   REQUIRE(OpenRocks(path)->Checkpoint(copy).ok());
   for (const std::string& directory : {path, copy}) {
-    CHECK(OpenRocks(directory)->has_write_times());
     CHECK(ReadBytes(directory + "/" + kFormatFile) ==
           "dovetail data directory, layout 1 with write times\n");
   }

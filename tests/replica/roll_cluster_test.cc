@@ -163,29 +163,6 @@ TEST_CASE("Rolls: two that retire at once do no harm") {
   EndsWith(cluster, "0", 0, 120);
 }
 
-// A node of the release before would take the question for damage.
-TEST_CASE("Rolls: who has not said that it answers is not asked") {
-  Cluster cluster(3);
-  Do(cluster, kA, Count("c", 5));
-  cluster.DeliverAll();
-  Restart(cluster, kA);
-  cluster.DeliverAll();
-  for (const uint32_t node : {kA, kB}) {
-    cluster.at(node).HandlePeerDown(NodeId{kC}, cluster.now());
-    cluster.at(node).HandlePeerUp(NodeId{kC}, cluster.now(), cluster.actor(kC));
-  }
-  Do(cluster, kB, kReset);
-  int questions = 0;
-  Live(cluster, 60, [&](const InFlight& item) {
-    questions += IsRoll(item) && item.to == NodeId{kC} ? 1 : 0;
-    return false;
-  });
-  CHECK(questions == 0);
-  CHECK(Rows(cluster, kB) == 1);
-  Join(cluster, kC);
-  EndsWith(cluster, "0", 0, 120);
-}
-
 TEST_CASE("Rolls: nothing is asked where no counter waits for it") {
   Cluster cluster(3, 4);
   for (int i = 0; i < 20; ++i) Do(cluster, kA, Count(absl::StrCat("k", i), 1));

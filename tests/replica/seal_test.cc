@@ -216,18 +216,6 @@ TEST_CASE("Seals: they move with a partition to an owner that is new") {
   CHECK(it.Read(kB) == "200");
 }
 
-TEST_CASE("Seals: none beside an owner of an earlier release") {
-  Sealing it;
-  for (const uint32_t node : {kA, kB}) {
-    it.cluster.at(node).HandlePeerUp(NodeId{kC}, it.cluster.now(),
-                                     it.cluster.actor(kC));
-  }
-  it.Write(kA, 3000);
-  Live(it.cluster, 4);
-  CHECK(it.Read(kA) == "0");
-  CHECK_FALSE(it.sealed());
-}
-
 TEST_CASE("Seals: a made-up one makes only its own session wait") {
   Sealing it;
   it.Write(kA, 200, /*counts=*/true);

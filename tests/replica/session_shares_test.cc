@@ -100,26 +100,13 @@ TEST_CASE("Session shares: retries on a full disk take nothing") {
   CHECK(shop.Write(0, kGreedy, {Session(1), 1}) == absl::OkStatus());
 }
 
-TEST_CASE("Session shares: a node that knows no authors is told none") {
-  for (const bool knows : {false, true}) {
+TEST_CASE("Session shares: a forwarded write keeps its author") {
+  for (const AuthorId author : {kGreedy, UserAuthor(1)}) {
     Cluster cluster(OwnedByThree(), {});
-    cluster.at(kStandIn).HandlePeerUp(
-        NodeId{0}, cluster.now(), cluster.actor(0),
-        knows ? FeatureSet{Feature::kWriteAuthors} : FeatureSet());
-    cluster.Submit(kStandIn, WriteOf(kGreedy, {Session(1), 1}), {});
+    cluster.Submit(kStandIn, WriteOf(author, {Session(1), 1}), {});
     const auto& sent = std::get<Forward>(cluster.network().back().message.body);
-    CHECK(std::get<WriteRequest>(sent.body).author ==
-          (knows ? kGreedy : AuthorId::kTrusted));
+    CHECK(std::get<WriteRequest>(sent.body).author == author);
   }
-}
-
-TEST_CASE("Session shares: an end user is never forwarded as trusted") {
-  Cluster cluster(OwnedByThree(), {});
-  cluster.at(kStandIn).HandlePeerUp(NodeId{0}, cluster.now(), cluster.actor(0),
-                                    FeatureSet());
-  cluster.Submit(kStandIn, WriteOf(UserAuthor(1), {Session(1), 1}), {});
-  const auto& sent = std::get<Forward>(cluster.network().back().message.body);
-  CHECK(std::get<WriteRequest>(sent.body).author == UserAuthor(1));
 }
 
 TEST_CASE("Session shares: a crowd hides nobody, and is not charged") {

@@ -149,8 +149,7 @@ TEST_CASE("Forward: two shards of one sender are not taken for one") {
     sim::SimDisk its_disk;
     sim::SimStorage its_storage(its_disk);
     ShardCore core(options, ring, {NodeId{1}, actor(2), shard, 2}, its_storage);
-    core.peers_up[NodeId{0}] = actor(1);
-    core.said_it_knows[NodeId{0}] = FeatureSet::All();
+    core.peers.OnUp(NodeId{0}, actor(1));
     Forwarder sender(core, stops, nullptr);
     ClientRequest request;
     request.id = RequestId{1};

@@ -156,7 +156,7 @@ class TtlCluster : public Cluster {
 
  private:
   void Begin() {
-    Enable({Feature::kWriteTimes, Feature::kJson, Feature::kStrings});
+    Complete();
     Pass(2);  // the nodes compare their clocks
   }
 

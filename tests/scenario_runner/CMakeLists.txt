@@ -43,10 +43,6 @@ foreach(scenario IN LISTS scenarios)
     set_tests_properties(scenario/${name}/${storage} PROPERTIES TIMEOUT 120)
   endforeach()
   full_tier(scenario/${name}/rocksdb)
-  add_test(NAME scenario/${name}/new-cluster
-    COMMAND dovetail-scenario ${path} --new-cluster
-    WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
-  set_tests_properties(scenario/${name}/new-cluster PROPERTIES TIMEOUT 120)
 endforeach()
 
 # And those that must fail, with exactly what is to be printed.

@@ -1,5 +1,4 @@
 // dovetail-scenario FILE... [--storage=memory|rocksdb] [--seed=N]
-// [--new-cluster]
 //
 // Exit 0: every expectation of every file holds. 1: one does not; the line, and
 // the story so far, are printed, and the next file is run. 2: a line does not
@@ -24,16 +23,13 @@ using dovetail::scenario::Result;
 
 constexpr char kUsage[] =
     "usage: dovetail-scenario FILE... [--storage=memory|rocksdb] [--seed=N]\n"
-    "                         [--new-cluster]\n"
     "Plays scenario scripts; tests/scenarios/README.md describes them.\n"
-    "--new-cluster enables all the features that a new cluster has.\n"
     "Exit 0: all expectations hold; 1: one does not; 2: a line does not parse\n"
     "or is not supported.\n";
 
 struct Arguments {
   std::vector<std::string> files;
   bool rocksdb = false;
-  bool new_cluster = false;
   uint64_t seed = 1;
 };
 
@@ -46,8 +42,6 @@ bool Parse(int argc, char** argv, Arguments& arguments) {
       arguments.rocksdb = argument == "rocksdb";
     } else if (absl::ConsumePrefix(&argument, "--seed=")) {
       if (!absl::SimpleAtoi(argument, &arguments.seed)) return false;
-    } else if (argument == "--new-cluster") {
-      arguments.new_cluster = true;
     } else if (absl::StartsWith(argument, "--")) {
       return false;
     } else {
@@ -71,8 +65,6 @@ Result RunFile(const std::string& file, const Arguments& arguments) {
   }
   dovetail::scenario::WorldOptions options;
   options.seed = arguments.seed;
-  if (arguments.new_cluster)
-    options.features.Add(dovetail::replica::kDefaultFeatures);
   options.make_disk = [&] { return MakeDisk(arguments.rocksdb); };
   dovetail::scenario::Runner runner(std::move(options));
   std::string out;

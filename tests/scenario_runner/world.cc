@@ -203,10 +203,7 @@ void World::TellReachable(NodeId who, const Traffic& traffic) {
     const NodeId peer{i};
     if (peer == who) continue;
     if (Reaches({who, peer})) {
-      ShardOf(who).HandlePeerUp(
-          peer, NowOf(At(who)), {},
-          {replica::Feature::kSubscriptions, replica::Feature::kContextDeltas,
-           replica::Feature::kTokenCheckpoints});
+      ShardOf(who).HandlePeerUp(peer, NowOf(At(who)));
     } else {
       ShardOf(who).HandlePeerDown(peer, NowOf(At(who)));
     }
@@ -467,7 +464,7 @@ absl::Status World::Start(NodeId node) {
         replica::Shard::Identity{node, n.actors.back(), 0, 1}, *n.storage);
     status = n.shard->Open(NowOf(n));
     n.shard->HandleBuckets(buckets_);
-    n.shard->HandleFeatures(options_.features);
+    n.shard->HandleFlags({.complete = true, .redis = true});
   }
   if (!status.ok()) {
     n.shard.reset();

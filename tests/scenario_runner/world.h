@@ -34,7 +34,6 @@ struct WorldOptions {
   std::function<std::unique_ptr<sim::Disk>()> make_disk;
   // Of the actors' bits. No expectation may depend on it.
   uint64_t seed = 1;
-  replica::FeatureSet features = replica::kRedisFeatures;
 };
 
 class World {

@@ -38,7 +38,9 @@ TEST_CASE("Identity: a file says who it is of, however it was saved") {
       pem, absl::StrReplaceAll(pem, {{"\n", "\r\n"}}), "\xef\xbb\xbf" + pem,
       "of node a\n\n" + pem + "\n\n"};
   for (const std::string& text : saved) {
-    const auto identity = ParseIdentity(text);
+    const std::string file = town.directory() + "/saved.pem";
+    REQUIRE(files::WriteFile(file, text).ok());
+    const auto identity = ReadIdentity(file);
     REQUIRE(identity.ok());
     CHECK(UriOf(identity->name) == "spiffe://shop/node/a");
     CHECK(identity->authorities.size() == 1);

@@ -38,7 +38,7 @@ struct WebNode {
       : cluster(1, 0, [&](Node::Config& config) {
           config.rpc.silence_min = silence_min;
           config.rpc.users = users;
-          config.config.features = {replica::Feature::kUsers};
+          config.config.complete = true;
         }) {
     const auto count_loads = [this](const std::string& line) {
       if (absl::StartsWith(line, "loaded ")) ++loads;

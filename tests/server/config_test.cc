@@ -308,7 +308,7 @@ TEST_CASE(
   CHECK(StartState(moved, known, 1'000, NoLog)->self.peer_address.empty());
 }
 
-TEST_CASE("Start: only a first member on an empty disk is a founder") {
+TEST_CASE("Start: only an initial member is a founder") {
   const Directory root;
   Config config = Load(kGood).value();
   config.data_dir = root.path;
@@ -324,8 +324,6 @@ TEST_CASE("Start: only a first member on an empty disk is a founder") {
   config.join = {"127.0.0.1:1"};
   CHECK_FALSE(is_founder());
   config.join = {};
-  std::filesystem::create_directory(root.path + "/db");
-  CHECK_FALSE(is_founder());
 
   known.state.emplace().incarnation = 7;
   CHECK(is_founder());

@@ -16,6 +16,7 @@ namespace {
 TEST_CASE("Settings: docs/reference.md has the default and range of each") {
   const std::string page = files::ReadFile(DOVETAIL_REFERENCE_MD).value();
   for (const Setting& setting : SettingTable()) {
+    if (setting.help.empty()) continue;
     const std::string start = absl::StrCat("\n| `", setting.key, "` |");
     CAPTURE(start);
     const size_t at = page.find(start);

@@ -102,7 +102,7 @@ add_library(dovetail_simulator STATIC
   world/restore_operator.cc
   world/shard_options.cc
   world/sim_cluster.cc
-  world/sim_cluster_features.cc
+  world/sim_cluster_settings.cc
   world/sim_control.cc
   world/sim_edges.cc
   world/sim_links.cc

@@ -63,6 +63,8 @@ Run::Run(uint64_t seed, bool buggify, std::string_view mutant)
   for (size_t id = 0; id < table.size(); ++id) {
     active_.push_back(table[id].kind == Kind::kBuggify &&
                       OneInFour(Mix(Mix(seed) ^ NameHash(table[id].name))));
+    if (table[id].name == "rows: as before release 0.4.0")
+      old_rows_site_ = static_cast<int>(id);
     if (table[id].kind == Kind::kMutant && table[id].name == mutant) {
       mutant_ = static_cast<int>(id);
     }
@@ -119,6 +121,10 @@ void Mark(const Site& site) {
 bool Buggify(const Site& site) {
   Run* const run = installed;
   const auto id = static_cast<size_t>(site.id);
+  if (run != nullptr && site.id == run->old_rows_site_) {
+    run->counts_[id] += run->old_rows_ ? 1 : 0;
+    return run->old_rows_;
+  }
   if (run == nullptr || !run->buggify_ || !run->active_[id]) return false;
   uint64_t& state = (*run->current_)[id];
   const uint64_t random = Mix(state);

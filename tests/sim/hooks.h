@@ -47,6 +47,10 @@ class Run {
   // Off: no site fires, and no stream moves (to heal, or to end a plan).
   void SetBuggify(bool on) { buggify_ = on; }
 
+  // While on, nodes store rows and deltas without write times and check bytes.
+  // That site never fires by chance, because such rows have weaker guarantees.
+  void SetOldRows(bool on) { old_rows_ = on; }
+
   // How often each site was reached (marks), fired (buggify) or was asked
   // for while alive (the mutant); every site of its kind is there, also at 0.
   std::map<std::string, uint64_t> marks() const { return Counts(Kind::kMark); }
@@ -70,6 +74,8 @@ class Run {
 
   uint64_t seed_;
   bool buggify_;
+  bool old_rows_ = false;
+  int old_rows_site_ = -1;
   int mutant_ = -1;               // a site id
   std::vector<bool> active_;      // by site id
   std::vector<uint64_t> counts_;  // by site id

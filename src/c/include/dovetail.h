@@ -23,7 +23,7 @@ typedef struct dovetail_watch dovetail_watch;
 typedef struct dovetail_call dovetail_call;
 typedef struct dovetail_queue dovetail_queue;
 
-// For example "0.2.0".
+// For example "0.5.0".
 const char* dovetail_version(void);
 
 // --- Calls and replies ---

@@ -81,11 +81,8 @@ std::vector<replica::PartitionId> MissingFrom(const std::vector<Made>& all,
   std::map<replica::NodeId, replica::CopyStates> copies;
   for (const auto& [member, backup] : all) {
     if (!backup.ok()) continue;
-    // An earlier release does not say what its backup has.
     copies[member.id] =
-        backup->copies.empty()
-            ? CopiesOf(member, ring)
-            : replica::DecodeCopyStates(backup->copies, ring.partitions());
+        replica::DecodeCopyStates(backup->copies, ring.partitions());
   }
   return PartitionsWithoutCopy(FindCompleteCopies(ring.partitions(), copies));
 }

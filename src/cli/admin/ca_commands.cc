@@ -249,11 +249,9 @@ void AddCaCommands(CLI::App& app, CaWords& words,
       ->required();
   issue->add_option("NAME", words.names)->required();
   issue
-      ->add_option(
-          "--host", words.hosts,
-          "DNS name or IP address of the node, for Redis clients and\n"
-          "Prometheus to verify; repeat it for several. All nodes and\n"
-          "native clients must run 0.2.0 or later")
+      ->add_option("--host", words.hosts,
+                   "DNS name or IP address of the node, for Redis clients and\n"
+                   "Prometheus to verify; repeat it for several")
       ->allow_extra_args(false)
       ->delimiter(',');
   add("renew", "renew the named certificates (default: all)", print(Renew))

@@ -58,20 +58,6 @@ absl::StatusOr<Gaps> OpenGaps(Client& client) {
                                              : Gaps();
 }
 
-// The members that would go on writing without write times.
-absl::StatusOr<std::vector<std::string>> MembersThatMissUpgrade(
-    Client& client) {
-  DOVETAIL_ASSIGN_OR_RETURN(const ClusterView view, client.Cluster());
-  const replica::FeatureSet needed = {replica::Feature::kWriteTimes};
-  std::vector<std::string> names;
-  if (std::ranges::count(view.pending_features, ToString(needed)) == 0)
-    return names;
-  for (const ClusterMember& member : view.members) {
-    if (member.in_ring && !member.reachable) names.push_back(member.name);
-  }
-  return names;
-}
-
 void WarnOfOpenGaps(const Gaps& gaps, std::ostream& out) {
   for (const replica::RegionalGap& gap : gaps) {
     out << "dovetail: warning: " << crdt::Word(gap.name)
@@ -266,7 +252,12 @@ std::string RegionsAfter(Client& client, const PlanView& plan) {
   const auto seen = See(client);
   if (!seen.ok()) return "";
   // A staged replication factor is not in the ring yet.
-  if (!plan.staged.empty() && !seen->view.voting_config.empty()) return "";
+  const auto config = net::ConfigIn(seen->view);
+  if (!config.ok() ||
+      std::ranges::any_of(config->staged.entries(), [](const auto& entry) {
+        return entry.second.kind == replica::ChangeKind::kReplicas;
+      }))
+    return "";
   replica::RingSpec after = seen->ring.spec();
   after.members.clear();
   for (const net::PlanNode& node : plan.nodes) {
@@ -296,10 +287,7 @@ void PrintPlan(const PlanView& plan, bool committed, const std::string& regions,
                     : "staged on the ring of epoch ")
       << plan.epoch;
   if (!plan.staged.empty()) {
-    // A node of before says names alone.
-    out << ": "
-        << absl::StrJoin(plan.changes.empty() ? plan.staged : plan.changes,
-                         ", ");
+    out << ": " << absl::StrJoin(plan.changes, ", ");
   }
   out << "\n"
       << (committed ? "owners changed for " : "owners would change for ")
@@ -407,11 +395,9 @@ Exit RunClusterStatus(Client& client, const Output& output) {
   }
   if (!view.pending_features.empty()) {
     output.out << "features not enabled yet: "
-               << absl::StrJoin(view.pending_features, ", ") << "; "
-               << (view.upgrade_blocked_by.empty()
-                       ? "run `dovetail cluster upgrade finish`"
-                       : view.upgrade_blocked_by)
-               << "\n";
+               << absl::StrJoin(view.pending_features, ", ")
+               << (view.upgrade_blocked_by.empty() ? "" : "; ")
+               << view.upgrade_blocked_by << "\n";
   }
   if (!view.voting_config.empty())
     output.out << "autopilot: " << AutopilotSummary(view.autopilot) << "\n";
@@ -520,20 +506,6 @@ Exit RunClusterAdmin(Client& client, const ClusterAdmin& admin,
   const bool committed = std::holds_alternative<net::CommitPlan>(admin);
   const bool previews = std::holds_alternative<net::ShowPlan>(admin);
   const auto gaps = committed || previews ? OpenGaps(client) : Gaps();
-  const auto unaware = std::holds_alternative<net::FinishUpgrade>(admin)
-                           ? MembersThatMissUpgrade(client)
-                           : std::vector<std::string>();
-  if (!unaware.ok())
-    return Fail(output, OperationKind::kRead, unaware.status());
-  if (!unaware->empty()) {
-    return Fail(
-        output, OperationKind::kRead,
-        absl::FailedPreconditionError(absl::StrCat(
-            "node ", crdt::Word(unaware->front()),
-            " is unreachable, and an expiry time that has already passed "
-            "could delete the writes that it takes meanwhile; start or "
-            "remove it, and run the command again")));
-  }
   const auto plan = client.Administer(admin);
   if (!plan.ok()) return Fail(output, OperationKind::kMutation, plan.status());
   if (!previews) output.NoteEffect();
@@ -557,7 +529,7 @@ Exit RunClusterAdmin(Client& client, const ClusterAdmin& admin,
     output.out
         << "votes are enabled: a commit now needs a majority of the members\n";
   } else if (std::holds_alternative<net::FinishUpgrade>(admin)) {
-    output.out << "upgrade finished: all default features are enabled\n";
+    output.out << "upgrade finished: all features are enabled\n";
   } else {
     PrintPlan(*plan, committed, RegionsAfter(client, *plan), output.out);
   }

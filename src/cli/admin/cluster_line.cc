@@ -118,9 +118,7 @@ void ClusterLine::AddChanges() {
         [&names] { return net::StageJoins{names}; })
       ->add_option("NAME", names);
   Admin("leave", "stage decommissioning a member; it hands off its data first",
-        [&words] {
-          return NamedChange{ChangeKind::kLeave, words.node, "", 0};
-        })
+        [&words] { return NamedChange{ChangeKind::kLeave, words.node, "", 0}; })
       ->add_option("NODE", words.node)
       ->required();
   CLI::App* replace =
@@ -144,12 +142,11 @@ void ClusterLine::AddChanges() {
                    "100 is the default, 200 owns twice as much, 0 owns nothing")
       ->required()
       ->check(CLI::Range(0u, replica::kWeightMax));
-  Admin("remove",
-        "like leave, for a member whose disk is lost: do not wait for\n"
-        "its data",
-        [&words] {
-          return NamedChange{ChangeKind::kRemove, words.node, "", 0};
-        })
+  Admin(
+      "remove",
+      "like leave, for a member whose disk is lost: do not wait for\n"
+      "its data",
+      [&words] { return NamedChange{ChangeKind::kRemove, words.node, "", 0}; })
       ->add_option("NODE", words.node)
       ->required();
   Admin("plan",
@@ -240,8 +237,8 @@ void ClusterLine::AddAutopilot() {
   drain->add_flag("--wait", words.wait,
                   "return when the node can be shut down");
 
-  CLI::App* replicas = Admin(
-      "replicas", "stage another replication factor; needs votes", [&words] {
+  CLI::App* replicas =
+      Admin("replicas", "stage another replication factor", [&words] {
         return NamedChange{ChangeKind::kReplicas, words.node, "", words.weight};
       });
   replicas->add_option("N", words.weight, "replicas in each region")
@@ -249,8 +246,8 @@ void ClusterLine::AddAutopilot() {
       ->check(CLI::Range(1u, replica::kReplicasMax));
   replicas->add_option("--region", words.node, "change only this region");
   Admin("enable-votes",
-        "require a majority of the members for each ring change;\n"
-        "cannot be undone",
+        "wait until the members have voted on their first ring, which\n"
+        "they do by themselves",
         [] { return net::EnableVotes{}; });
 }
 
@@ -259,24 +256,22 @@ void ClusterLine::AddRestores() {
   Admin("abandon-restore",
         "give up an interrupted restore, so that expired objects are\n"
         "deleted again, also those that the rest of the backup extends",
-        [&words] {
-          return net::MarkRestore{words.node, false};
-        })
+        [&words] { return net::MarkRestore{words.node, false}; })
       ->add_option("CLUSTER", words.node, "the name of the backup's cluster")
       ->required();
 }
 
 void ClusterLine::AddFeatures() {
   Admin("enable-redis",
-        "enable Redis support: keys in the buckets redis:0 to redis:15\n"
-        "are placed by hash slot; cannot be undone",
+        "enable Redis support, as any node with redis_listen does by\n"
+        "itself, or say what prevents it; cannot be undone",
         [] { return net::EnableRedis{}; });
-  Add("upgrade", "complete a rolling upgrade")
+  Add("upgrade", "follow a rolling upgrade")
       ->require_subcommand(1)
       ->add_subcommand(
           "finish",
-          "enable the features of this release once all nodes run it;\n"
-          "nodes cannot be downgraded afterwards")
+          "wait until the cluster has enabled the features of this release,\n"
+          "which it does by itself once all nodes run it")
       ->fallthrough()
       ->callback([choose = choose_] {
         choose([](Caller& caller, const Output& output) {
@@ -307,10 +302,8 @@ void ClusterLine::AddLocal() {
                    "HTTP ports 350")
       ->capture_default_str();
   start
-      ->add_option(
-          "--redis-port", local.redis_port,
-          "port of the first node for clients of Redis, such as 6379;\n"
-          "then: dovetail cluster enable-redis")
+      ->add_option("--redis-port", local.redis_port,
+                   "port of the first node for clients of Redis, such as 6379")
       ->check(CLI::Range(1u, 65'535 - kLocalNodesMax));
   start
       ->add_option("--web-port", local.web_port,

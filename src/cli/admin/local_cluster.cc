@@ -279,7 +279,7 @@ absl::Status WaitUntilAnswers(const LocalCluster& cluster, uint32_t i,
     const auto client = ConnectAsAdmin(cluster, i);
     if (client.ok()) {
       const auto status = (*client)->Status();
-      // A new cluster enables its features when the first members have met.
+      // A new cluster takes documents once its initial members have met.
       if (status.ok() && status->name == NameOf(i) &&
           std::ranges::count(status->members, true, &net::MemberStatus::up) >=
               members_up) {
@@ -295,18 +295,23 @@ absl::Status WaitUntilAnswers(const LocalCluster& cluster, uint32_t i,
   }
 }
 
-// Health reports lag by a second or two, so a new cluster would look
-// under-replicated. If it really is, `cluster health` says so.
-void AwaitHealthReports(const LocalCluster& cluster) {
-  const auto end = std::chrono::steady_clock::now() + std::chrono::seconds(5);
+// A new cluster first votes on its ring and enables Redis support, and health
+// reports lag by a second or two. If something is really wrong, `cluster
+// health` says so.
+void AwaitSettled(const LocalCluster& cluster) {
+  const auto end = std::chrono::steady_clock::now() + std::chrono::seconds(10);
   const auto client = ConnectAsAdmin(cluster, 0);
-  while (client.ok() && cluster.nodes > 1 &&
-         std::chrono::steady_clock::now() < end) {
+  while (client.ok() && std::chrono::steady_clock::now() < end) {
     const auto survey = console::FetchSurvey(**client);
-    const auto is_complete = [&](const net::ClusterMember& it) {
-      return it.health && survey->copies.IsComplete(it.id, *survey->ring);
+    if (!survey.ok()) return;
+    const auto is_ready = [&](const net::ClusterMember& it) {
+      return survey->config.ring->voted() && it.health && it.load &&
+             it.load->epoch == survey->ring->epoch() &&
+             survey->copies.IsComplete(it.id, *survey->ring);
     };
-    if (!survey.ok() || std::ranges::all_of(survey->view.members, is_complete))
+    if ((cluster.redis_port == 0 || survey->view.redis) &&
+        (cluster.nodes == 1 ||
+         std::ranges::all_of(survey->view.members, is_ready)))
       return;
     std::this_thread::sleep_for(kLook);
   }
@@ -410,7 +415,7 @@ absl::Status Launch(const LocalCluster& cluster,
   for (uint32_t i = 0; i < cluster.nodes; ++i)
     DOVETAIL_RETURN_IF_ERROR(
         WaitUntilAnswers(cluster, i, pids.at(NameOf(i)), cluster.nodes));
-  AwaitHealthReports(cluster);
+  AwaitSettled(cluster);
   return absl::OkStatus();
 }
 

@@ -9,20 +9,11 @@
 #include "src/cli/patiently.h"
 
 namespace dovetail::cli {
-namespace {
 
 absl::Status TellAuditLog(Client& client, const net::NoteBulkChange& change) {
   const auto tell = [&] { return client.Maintain(change); };
   return Patiently(tell(), tell).status();
 }
-
-// What a node answers to a call or request of a later release.
-bool IsUnknownCall(const absl::Status& error) {
-  return absl::IsInvalidArgument(error) || absl::IsUnimplemented(error) ||
-         absl::IsFailedPrecondition(error);
-}
-
-}  // namespace
 
 absl::Status Confirm(const std::string& bucket, std::istream& in,
                      std::ostream& prompt) {
@@ -35,20 +26,11 @@ absl::Status Confirm(const std::string& bucket, std::istream& in,
       "not confirmed, so nothing was deleted; scripts can pass --yes");
 }
 
-absl::Status AuditBegin(Client& client, const net::NoteBulkChange& change,
-                        std::ostream& notes) {
-  absl::Status told = TellAuditLog(client, change);
-  if (!IsUnknownCall(told)) return told;
-  notes << "dovetail: note: " << client.node()
-        << " cannot record this in its audit log: " << told.message() << "\n";
-  return absl::OkStatus();
-}
-
 void AuditEnd(Client& client, net::NoteBulkChange change, uint64_t objects,
               std::ostream& notes) {
   change.objects = objects;
   const absl::Status told = TellAuditLog(client, change);
-  if (told.ok() || IsUnknownCall(told)) return;
+  if (told.ok()) return;
   notes << "dovetail: note: the audit log may not show that this has finished: "
         << told.message() << "\n";
 }

@@ -18,11 +18,9 @@ namespace dovetail::cli {
 absl::Status Confirm(const std::string& bucket, std::istream& in,
                      std::ostream& prompt);
 
-// Tells the audit log of the client's node that `change` begins. A node before
-// 0.4.0 cannot log it, which goes to `notes`. Errors: PermissionDenied without
-// `delete`; those of the call.
-absl::Status AuditBegin(Client& client, const net::NoteBulkChange& change,
-                        std::ostream& notes);
+// Tells the audit log of the client's node that `change` begins. Errors:
+// PermissionDenied without `delete`; those of the call.
+absl::Status TellAuditLog(Client& client, const net::NoteBulkChange& change);
 // The same for the end, where a failure is only worth a note.
 void AuditEnd(Client& client, net::NoteBulkChange change, uint64_t objects,
               std::ostream& notes);

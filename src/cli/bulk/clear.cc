@@ -89,7 +89,7 @@ absl::Status ClearRange(Client& client, const ExportOptions& given,
     range.call.read = Level::All();
   const net::NoteBulkChange change{net::NoteBulkChange::Kind::kClear,
                                    range.bucket, range.prefix};
-  DOVETAIL_RETURN_IF_ERROR(AuditBegin(client, change, notes));
+  DOVETAIL_RETURN_IF_ERROR(TellAuditLog(client, change));
   DOVETAIL_RETURN_IF_ERROR(DeleteListed(client, range, notes, deleted));
   DOVETAIL_RETURN_IF_ERROR(DeleteHidden(client, view, range, notes));
   AuditEnd(client, change, deleted, notes);

@@ -142,7 +142,7 @@ absl::Status Undelete(const RangeWords& words, Client& client,
       [&] { return backup.RecordUndelete(client, output.error); }));
   const net::NoteBulkChange change{net::NoteBulkChange::Kind::kUndelete,
                                    options.bucket, options.prefix};
-  DOVETAIL_RETURN_IF_ERROR(AuditBegin(client, change, output.error));
+  DOVETAIL_RETURN_IF_ERROR(TellAuditLog(client, change));
   DOVETAIL_RETURN_IF_ERROR(ExportFromBackup(backup, options, output));
   DOVETAIL_RETURN_IF_ERROR(undeleter.Finish());
   AuditEnd(client, change, undeleter.restored(), output.error);

@@ -82,7 +82,7 @@ absl::Status Rollback::Apply(bool writers_stopped, RollbackCounts& counts) {
   const net::NoteBulkChange change{net::NoteBulkChange::Kind::kRollBack,
                                    range_.bucket, range_.prefix};
   // First, because it checks the permissions.
-  DOVETAIL_RETURN_IF_ERROR(AuditBegin(client_, change, notes_));
+  DOVETAIL_RETURN_IF_ERROR(TellAuditLog(client_, change));
   DOVETAIL_RETURN_IF_ERROR(undeleter_.Start(
       backup_.first().origin.time_ms, range_.bucket, writers_stopped,
       [this] { return backup_.RecordUndelete(client_, notes_); }));

@@ -124,11 +124,8 @@ absl::Status Undeleter::Start(uint64_t backup_ms, const std::string& bucket,
         "in a Redis database, this could overwrite a key that a client writes "
         "at the same moment; stop the writers of these keys, and pass "
         "--writers-stopped");
-  if (std::ranges::count(view.features, "schemas") > 0) {
-    DOVETAIL_ASSIGN_OR_RETURN(const auto schemas,
-                              FetchSchemas(client_, bucket));
-    schemas_ = replica::CompileSchemas(schemas, replica::CompileWithRe2);
-  }
+  DOVETAIL_ASSIGN_OR_RETURN(const auto schemas, FetchSchemas(client_, bucket));
+  schemas_ = replica::CompileSchemas(schemas, replica::CompileWithRe2);
   std::random_device random;
   while (secret_.size() < net::kSessionSecretBytes)
     secret_.push_back(static_cast<char>(random()));

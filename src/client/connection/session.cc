@@ -17,9 +17,6 @@ namespace {
 namespace wire = net::wire;
 using Calls = wire::Dovetail;
 
-constexpr uint32_t kProtocolOfListSessions = 3;
-constexpr uint32_t kProtocolOfQueries = 4;
-
 constexpr auto kNoParameters = [](auto) {};
 
 }  // namespace
@@ -72,17 +69,6 @@ void Session::Call(Method method, Encode encode, Decode decode, Done<T> done,
       });
 }
 
-template <class T>
-bool Session::Refuses(absl::string_view what, uint32_t version,
-                      const Done<T>& done) {
-  if (protocol_ >= version) return false;
-  connection_->Defer(
-      std::bind_front(done, absl::FailedPreconditionError(absl::StrCat(
-                                what, " requires protocol version ", version,
-                                "; the node uses version ", protocol_))));
-  return true;
-}
-
 template <class Request>
 void Session::EncodeRing(Request& request) const {
   const replica::RingStamp named = ring_ ? ring_() : replica::RingStamp{};
@@ -104,12 +90,7 @@ void Session::Hello(const std::string& client_name,
         request.setClient(client_name.c_str());
         request.setSessionSecret(net::AsData(session_secret));
       },
-      [this](auto reply) {
-        auto hello = net::DecodeHello(reply);
-        if (hello.ok()) protocol_ = hello->protocol_version;
-        return hello;
-      },
-      std::move(done));
+      [](auto reply) { return net::DecodeHello(reply); }, std::move(done));
 }
 
 void Session::AwaitFarewell(std::function<void()> leave) {
@@ -156,12 +137,6 @@ void Session::Execute(absl::Span<const net::ClientOperation* const> operations,
 void Session::List(const replica::ListRequest& request,
                    const replica::RequestOptions& options,
                    Done<replica::ListReply> done) {
-  // An earlier release would ignore these.
-  if ((request.NeedsQueries() && Refuses("a listing with a range or an index",
-                                         kProtocolOfQueries, done)) ||
-      (!request.session.empty() &&
-       Refuses("a listing with a session", kProtocolOfListSessions, done)))
-    return;
   Call<wire::ListRequest, wire::ListReply>(
       Method::kList,
       [&](auto call) {
@@ -189,7 +164,7 @@ void Session::Follow(const std::string& ask, Done<std::string> done,
       Method::kFollow,
       [&](auto request) {
         request.setAsk(net::AsData(ask));
-        request.setJson(true);
+        request.setJson(true);  // for nodes of 0.4.0
         request.setWatch(watch);
       },
       [](auto reply) -> absl::StatusOr<std::string> {

@@ -102,9 +102,6 @@ class Session {
   template <class Params, class Results, class T, class Encode, class Decode>
   void Call(Method method, Encode encode, Decode decode, Done<T> done,
             size_t bytes = 0);
-  // Fails the call, unless the node's protocol has at least that version.
-  template <class T>
-  bool Refuses(absl::string_view what, uint32_t version, const Done<T>& done);
   // The ring by which the node was chosen, if by any.
   template <class Request>
   void EncodeRing(Request& request) const;
@@ -114,7 +111,6 @@ class Session {
   std::function<replica::RingStamp()> ring_;
   std::function<void()> heartbeat_;
   std::function<void()> new_login_ = [] {};
-  uint32_t protocol_ = 0;  // the newest that the node speaks, as it said
   // Last, because its callbacks use the above.
   const std::unique_ptr<Connection> connection_;
 };

@@ -89,7 +89,7 @@ CallOptions LimitedTo(absl::Duration limit, CallOptions options) {
   if (options.timeout_max <= absl::ZeroDuration() ||
       options.timeout_max > limit)
     options.timeout_max = limit;
-  // Nodes before 0.3.0 ignore timeout_max. Zero stays zero: the default.
+  // Zero stays zero: the default.
   options.timeout = std::min(options.timeout, options.timeout_max);
   return options;
 }

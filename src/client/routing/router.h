@@ -17,7 +17,7 @@
 //    nodes can reach costs its clients nothing but attempts.
 //  - A majority read (movable_reads.h) that would need a call of its own joins
 //    one that is about to go to an equally near owner.
-//  - No ring (an older node, a view that cannot be had): all goes home.
+//  - No ring (a view that cannot be had): all goes home.
 //  - Listings and inspection go home, and what is meant for one node does
 //    (RequestOptions::here, ReadRequest::only).
 //  - A level of the coordinator's region (LOCAL_ONE …) is asked of an owner in

@@ -95,7 +95,7 @@ export class FailedPrecondition extends NoEffect {
 /** A `require()` of the batch does not hold. */
 export class ConditionFailed extends FailedPrecondition {
   override name = "ConditionFailed";
-  /** Counts the batch's conditions from 0. Nodes of release 0.3.0 do not say. */
+  /** Counts the batch's conditions from 0. */
   index: number | undefined;
 }
 

@@ -130,12 +130,10 @@ groups:
     annotations:
       summary: "{{ $labels.instance }} throttles clients for lack of memory"
       description: Add memory, or reduce the node's caches.
-  # With `unless`, the rule also covers nodes before 0.3.0, which export no
-  # lifetime.
   - alert: DovetailCertificateExpiring
     expr: |
-      dovetail_identity_seconds_left < 30 * 86400 unless
-      dovetail_identity_seconds_left >= dovetail_identity_lifetime_seconds / 4
+      dovetail_identity_seconds_left < 30 * 86400 and
+      dovetail_identity_seconds_left < dovetail_identity_lifetime_seconds / 4
     labels: {severity: warning}
     annotations:
       summary: "The certificate of {{ $labels.instance }} expires soon"

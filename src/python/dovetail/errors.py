@@ -84,8 +84,7 @@ class FailedPrecondition(NoEffect):
 class ConditionFailed(FailedPrecondition):
     """A `require()` of the batch does not hold.
 
-    `index` counts the batch's conditions from 0. It is None if the node runs
-    release 0.3.0.
+    `index` counts the batch's conditions from 0.
     """
 
     index: int | None = None

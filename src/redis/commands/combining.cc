@@ -172,13 +172,7 @@ constexpr KeyPlaces kTargetAndCounted = {1, 1, 1, 2};
 
 constexpr CommandRow kCombiningRows[] = {
     {kAllToCombine, 2, Effect::kReads, AllToCombine},
-    {kStoreScored,
-     -4,
-     Effect::kMoves,
-     StoreScored,
-     {},
-     Across::kRefused,
-     {replica::Feature::kAtomicStores}},
+    {kStoreScored, -4, Effect::kMoves, StoreScored},
     {"zdiff", -3, Effect::kReads, ZCombine, kCounted},
     {"zdiffstore", -4, Effect::kMoves, ZCombine, kTargetAndCounted},
     {"zinter", -3, Effect::kReads, ZCombine, kCounted},

@@ -101,27 +101,14 @@ class NoObjects final : public crdt::Objects {
 };
 
 const RowsByName<CommandRow>& CommandTable() {
-  using replica::Feature;
   static const auto& table = *new RowsByName<CommandRow>{
-      {BitCommands()},
-      {HashCommands()},
-      {KeyCommands()},
-      {PageCommands()},
-      {SetCommands()},
-      {StringCommands()},
-      {BitOpCommands(), {Feature::kLists}},
-      {CombiningCommands(), {Feature::kLists}},
-      {ListCommands(), {Feature::kLists}},
-      {OrderPageCommands(), {Feature::kLists}},
-      {PopCommands(), {Feature::kLists}},
-      {RangeCommands(), {Feature::kLists}},
-      {ScriptCommands(), {Feature::kLists}},
-      {SortedSetCommands(), {Feature::kLists}},
-      {WatchCommands(), {Feature::kLists}},
-      {CopiesCommands(), {Feature::kHll}},
-      {HllCommands(), {Feature::kHll}},
-      {ParcelCommands(), {Feature::kHll}},
-      {SetAlgebraCommands(), {Feature::kAtomicStores}},
+      BitCommands(),        HashCommands(),      KeyCommands(),
+      PageCommands(),       SetCommands(),       StringCommands(),
+      BitOpCommands(),      CombiningCommands(), ListCommands(),
+      OrderPageCommands(),  PopCommands(),       RangeCommands(),
+      ScriptCommands(),     SortedSetCommands(), WatchCommands(),
+      CopiesCommands(),     HllCommands(),       ParcelCommands(),
+      SetAlgebraCommands(),
   };
   return table;
 }

@@ -12,7 +12,6 @@
 #include "absl/types/span.h"
 #include "crdt/command_set.h"
 #include "replica/access/rights.h"
-#include "replica/features.h"
 
 namespace dovetail::redis {
 
@@ -62,7 +61,6 @@ struct CommandRow {
   Answer (*run)(Call&) = nullptr;
   KeyPlaces keys = {};
   Across across = Across::kRefused;
-  replica::FeatureSet needs = {};  // besides Feature::kRedis
 };
 
 // Those of each family.

@@ -1,5 +1,5 @@
 // How something goes from a key to one of another partition, without being
-// handed out twice or lost on the way (src/redis/multistep/move_errands.h):
+// handed out twice or lost on the way (src/redis/multistep/move_commands.h):
 //
 //   take     from the source into a *parcel* beside it, which no client sees
 //   deliver  to the destination, by a command of its own

@@ -1,4 +1,4 @@
-// Finds the row of a table of commands, or of errands, by its name.
+// Finds the row of a table of commands, or of multi-step commands, by its name.
 #ifndef DOVETAIL_SRC_REDIS_COMMANDS_ROWS_BY_NAME_H_
 #define DOVETAIL_SRC_REDIS_COMMANDS_ROWS_BY_NAME_H_
 
@@ -9,24 +9,14 @@
 #include "absl/container/flat_hash_map.h"
 #include "absl/strings/string_view.h"
 #include "absl/types/span.h"
-#include "replica/features.h"
 
 namespace dovetail::redis {
 
 template <class Row>
 class RowsByName {
  public:
-  struct Family {
-    absl::Span<const Row> rows;
-    replica::FeatureSet needs = {};  // added to those of each row
-  };
-
-  RowsByName(std::initializer_list<Family> families) {
-    for (const Family& family : families) {
-      for (const Row& row : family.rows) {
-        all_.emplace_back(row).needs.Add(family.needs);
-      }
-    }
+  RowsByName(std::initializer_list<absl::Span<const Row>> families) {
+    for (const absl::Span<const Row> rows : families) all_.append_range(rows);
     std::ranges::sort(all_, {}, &Row::name);
     for (const Row& row : all_) rows_.emplace(row.name, &row);
   }

@@ -28,46 +28,44 @@ void AppendInChunks(const Words& command, Words arguments, size_t step,
 
 }  // namespace
 
-void TryInOneStep(Errand& errand, Words command,
+void TryInOneStep(MultiStepCommand& multi, Words command,
                   const std::function<void()>& otherwise) {
-  if (!errand.backend().features().Has(replica::Feature::kAtomicStores) ||
-      replica::BytesOf(command) > kOneStepBytesMax)
-    return otherwise();
+  if (replica::BytesOf(command) > kOneStepBytesMax) return otherwise();
   // This also fails for keys in several partitions, and for inputs that the
   // client may only read.
   absl::StatusOr<Pieces> pieces =
-      errand.Prepare(std::move(command), errand.protocol());
+      multi.Prepare(std::move(command), multi.protocol());
   if (!pieces.ok()) return otherwise();
-  errand.pipeline().Ask(
-      *std::move(pieces), [&errand, otherwise](std::string answer) {
+  multi.pipeline().Ask(
+      *std::move(pieces), [&multi, otherwise](std::string answer) {
         answer == AnswerOf(TooMuchAtOnce()) ? otherwise()
-                                            : errand.End(std::move(answer));
+                                            : multi.End(std::move(answer));
       });
 }
 
-std::optional<std::string> TakeOutDestination(const Errand& errand,
+std::optional<std::string> TakeOutDestination(const MultiStepCommand& multi,
                                               size_t first, Words& inputs) {
   std::optional<std::string> destination;
   for (size_t i = 0; i < inputs.size(); ++i) {
-    if (errand.words()[first + i] == errand.words()[1])
+    if (multi.words()[first + i] == multi.words()[1])
       destination = std::exchange(inputs[i], "");
   }
   return destination;
 }
 
-void StoreInSteps(Errand& errand, StepwiseStore store) {
-  const std::string& key = errand.words()[1];
+void StoreInSteps(MultiStepCommand& multi, StepwiseStore store) {
+  const std::string& key = multi.words()[1];
   const bool sorted = store.type == crdt::Type::kSortedSet;
   std::vector<Words> writes = {{store.removed ? "persist" : "del", key}};
   AppendInChunks({sorted ? "zadd" : "sadd", key}, std::move(store.added),
                  sorted ? 2 : 1, writes);
   AppendInChunks({sorted ? "zrem" : "srem", key},
                  std::move(store.removed).value_or(Words()), 1, writes);
-  errand.Ask(std::move(writes),
-             [&errand, size = store.size](const std::vector<std::string>&) {
-               errand.backend().Warn(Warning::kStoredInSteps);
-               errand.End(Count(size));
-             });
+  multi.Ask(std::move(writes),
+            [&multi, size = store.size](const std::vector<std::string>&) {
+              multi.backend().Warn(Warning::kStoredInSteps);
+              multi.End(Count(size));
+            });
 }
 
 }  // namespace dovetail::redis

@@ -13,7 +13,6 @@
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
 #include "crdt/check.h"
-#include "net/byte_order_mark.h"
 #include "net/tls/identity.h"
 
 namespace dovetail::redis {
@@ -31,7 +30,6 @@ Digest DigestOf(absl::string_view password) {
 }  // namespace
 
 absl::StatusOr<Passwords> Passwords::Parse(absl::string_view text) {
-  absl::ConsumePrefix(&text, net::kByteOrderMark);
   if (text.find('\0') != absl::string_view::npos) {
     return absl::InvalidArgumentError("not a UTF-8 text file");
   }

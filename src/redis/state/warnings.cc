@@ -19,8 +19,7 @@ constexpr struct {
      "not atomic; give its keys the same {tag}"},
     {"stored_in_steps",
      "stored the result of a set operation in several steps, which is not "
-     "atomic; use smaller sets, or run `dovetail cluster upgrade finish` if an "
-     "upgrade is pending"},
+     "atomic; use smaller sets"},
     {"over_limit",
      "exceeded a size or time limit, so old values remain, and its library may "
      "hide the error; use smaller values or batches (redis.md, Size limits)"},

@@ -10,8 +10,7 @@
 // Primitives: crdt/codec.h; a hash is two fixed64; self and peers are
 // replica::EncodeMemberRecord, the configuration EncodeClusterConfig.
 //
-// What nodes have announced is in a second file, FEATURES, so that release
-// 0.1.1 can still read the first:
+// What nodes have announced is in a second file, FEATURES:
 //
 //   "dovetail features, layout 1\n" bytes(state) hash(state)
 //   state = version, varint incarnation, replica::Announcements

@@ -104,8 +104,8 @@ absl::StatusOr<ClusterState> AloneIn(const std::string& cluster,
   config.indexes = old.indexes;
   config.schemas = old.schemas;
   config.redis = old.redis;
-  config.additions = old.additions;
-  config.features = old.features.Without({replica::Feature::kVotes});
+  config.features = old.features;
+  config.complete = true;
   std::random_device random;
   const uint64_t original = old.origin ? *old.origin->ids.begin() : random();
   config.origin = {{replica::ForkId(original, random())},

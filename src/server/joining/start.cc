@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <chrono>
-#include <filesystem>
 #include <memory>
 #include <thread>
 #include <utility>
@@ -12,6 +11,7 @@
 #include "absl/strings/str_join.h"
 #include "crdt/check.h"
 #include "net/view_config.h"
+#include "replica/cluster/admission.h"
 #include "replica/cluster/ring_plan.h"
 #include "replica/hash.h"
 #include "src/client/client.h"
@@ -81,6 +81,17 @@ void Overlay(const std::vector<replica::MemberRecord>& said,
       found->peer_address = peer.peer_address;
     }
   }
+}
+
+// Whether nobody has changed the ring yet, so that other `members` are an
+// attempt to. The first vote keeps the members, and the autopilot admits new
+// ones.
+bool HasInitialMembers(const replica::ClusterConfig& config) {
+  const replica::CommittedRing& ring = *config.ring;
+  return ring.epoch() == 1 ||
+         (ring.epoch() == 2 && ring.voted() &&
+          !config.autopilot.settings().on &&
+          ring.before()->ring.members == ring.ring().members);
 }
 
 absl::Status Contradicts(const Config& config, absl::string_view what) {
@@ -204,8 +215,8 @@ absl::StatusOr<ClusterState> StartState(
     if (!config.members.empty()) {
       DOVETAIL_ASSIGN_OR_RETURN(const replica::CommittedRing first,
                                 RingOf(config));
-      if (state.config.epoch() == 1 &&
-          state.config.ring->digest() != first.digest()) {
+      if (HasInitialMembers(state.config) &&
+          replica::FirstRingDigest(state.config) != first.digest()) {
         return Contradicts(
             config,
             "belongs to a cluster created with different members, zones, "
@@ -244,12 +255,8 @@ absl::StatusOr<replica::Announcements> StartAnnouncements(const Config& config,
   if (known.state.has_value()) {
     return LoadAnnouncements(config.data_dir, known.state->incarnation);
   }
-  std::error_code error;
-  const bool has_data = std::filesystem::exists(
-      absl::StrCat(config.data_dir, "/", kDatabaseDirectory), error);
-  return FirstAnnouncements(
-      config,
-      (config.join.empty() || config.joins_founders) && !has_data && !error);
+  return FirstAnnouncements(config,
+                            config.join.empty() || config.joins_founders);
 }
 
 replica::Announcements FirstAnnouncements(const Config& config, bool founder) {

@@ -10,7 +10,6 @@
 
 #include "absl/strings/str_cat.h"
 #include "crdt/check.h"
-#include "replica/cluster/backup_features.h"
 #include "src/backup/divergence.h"
 #include "src/backup/restore_plan.h"
 #include "src/backup/restore_ttls.h"
@@ -70,28 +69,12 @@ absl::Status PrepareRestore(const Config& config,
   if (saved.buckets.unused() && saved.rights.unused() &&
       saved.indexes.unused() && saved.schemas.unused())
     return absl::OkStatus();
-  if (view.features.empty() && view.pending_features.empty()) {
-    return absl::FailedPreconditionError(absl::StrCat(
-        "restore: node ", view.node_name,
-        " runs an earlier release, which cannot restore permissions and bucket "
-        "properties; use an upgraded node"));
-  }
-  // The node would ignore the settings of features that it does not know.
-  const absl::Status enabled =
-      replica::CheckBackupFeatures(saved, view.features);
-  if (!enabled.ok())
-    return {enabled.code(), absl::StrCat("restore: ", enabled.message())};
   replica::ClusterConfig tables;
+  tables.complete = true;  // so that all tables are encoded
   tables.buckets = saved.buckets;
   tables.rights = saved.rights;
-  if (!saved.indexes.All().empty()) {
-    tables.features = {replica::Feature::kQueries};
-    tables.indexes = saved.indexes;
-  }
-  if (!saved.schemas.All().empty()) {
-    tables.features.Add({replica::Feature::kSchemas});
-    tables.schemas = saved.schemas;
-  }
+  tables.indexes = saved.indexes;
+  tables.schemas = saved.schemas;
   return client->Administer(net::RestoreSettings{EncodeClusterConfig(tables)})
       .status();
 }
@@ -99,27 +82,25 @@ absl::Status PrepareRestore(const Config& config,
 // Members also get the backup's deltas from each other, so all must know before
 // the first is sent. One that is down hears of it before any data, at its
 // return.
-absl::StatusOr<bool> SuspendExpiry(const Config& config) {
+absl::Status SuspendExpiry(const Config& config) {
   constexpr auto kPause = std::chrono::milliseconds(100);
   constexpr int kAttempts = 600;
-  if (config.restore.empty()) return false;
+  if (config.restore.empty()) return absl::OkStatus();
   DOVETAIL_ASSIGN_OR_RETURN(const backup::Manifest manifest,
                             backup::ReadManifest(config.restore));
   const std::string& name = manifest.origin.cluster;
   DOVETAIL_ASSIGN_OR_RETURN(const auto client, ConnectToSeeds(config));
-  DOVETAIL_ASSIGN_OR_RETURN(ClusterView view, client->Cluster());
-  if (!backup::CanSuspendExpiry(view)) return false;
   DOVETAIL_RETURN_IF_ERROR(
       client->Administer(net::MarkRestore{name, true}).status());
   std::string unaware;
   for (int attempt = 0; attempt < kAttempts; ++attempt) {
-    DOVETAIL_ASSIGN_OR_RETURN(view, client->Cluster());
+    DOVETAIL_ASSIGN_OR_RETURN(const ClusterView view, client->Cluster());
     const auto member =
         std::ranges::find_if(view.members, [](const net::ClusterMember& it) {
           return it.in_ring && it.reachable &&
                  !(it.health && it.health->restoring);
         });
-    if (member == view.members.end()) return true;
+    if (member == view.members.end()) return absl::OkStatus();
     unaware = member->name;
     std::this_thread::sleep_for(kPause);
   }
@@ -131,14 +112,14 @@ absl::StatusOr<bool> SuspendExpiry(const Config& config) {
       name, "`"));
 }
 
-absl::Status FinishRestore(const Config& config, bool expiry_suspended) {
+absl::Status FinishRestore(const Config& config) {
   if (config.restore.empty()) return absl::OkStatus();
   DOVETAIL_ASSIGN_OR_RETURN(const backup::Source source,
                             backup::ReadSource(config.restore));
   const std::string& name = source.origin.cluster;
   DOVETAIL_ASSIGN_OR_RETURN(const auto client, ConnectToSeeds(config));
   DOVETAIL_ASSIGN_OR_RETURN(const ClusterView view, client->Cluster());
-  if (expiry_suspended && std::ranges::count(view.restoring, name) == 0) {
+  if (std::ranges::count(view.restoring, name) == 0) {
     return absl::AbortedError(
         "restore: `dovetail cluster abandon-restore` or a concurrent restore "
         "has resumed expiry too early, so objects whose TTL the backup extends "
@@ -146,10 +127,8 @@ absl::Status FinishRestore(const Config& config, bool expiry_suspended) {
         "undelete` brings back the objects that it skips");
   }
   if (config.more_backups) return absl::OkStatus();
-  if (expiry_suspended) {
-    DOVETAIL_RETURN_IF_ERROR(
-        client->Administer(net::MarkRestore{name, false}).status());
-  }
+  DOVETAIL_RETURN_IF_ERROR(
+      client->Administer(net::MarkRestore{name, false}).status());
   replica::ClusterConfig origin;
   origin.origin = source.settings.config.origin;
   if (!origin.origin) return absl::OkStatus();

@@ -24,12 +24,11 @@ absl::Status PrepareRestore(const Config& config,
                             const std::function<void(absl::string_view)>& log);
 // A restore that was interrupted continues with the copy that it has.
 absl::Status CopyBackup(const Config& config);
-// Right before the first data is sent. Returns false if the cluster cannot;
-// PrepareRestore has then checked that the backup has no TTLs.
-absl::StatusOr<bool> SuspendExpiry(const Config& config);
+// Right before the first data is sent.
+absl::Status SuspendExpiry(const Config& config);
 // Once the owners have the data, resumes expiry and admits the edges of the
 // backup's cluster, which would otherwise drop what it does not have yet.
-absl::Status FinishRestore(const Config& config, bool expiry_suspended);
+absl::Status FinishRestore(const Config& config);
 
 }  // namespace dovetail::server
 

@@ -16,9 +16,7 @@ namespace {
 
 redis::ParcelSweep::Ways WaysOf(net::EventLoop& loop, net::CommandPort& port) {
   constexpr uint64_t kNoClient = 0;
-  return {[&port] {
-            return replica::kRedisFeatures.Without(port.features()).empty();
-          },
+  return {[&port] { return port.is_enabled(); },
           [&port](const std::string& key) { return port.PartitionOf(key); },
           [&port](net::CommandPort::Run run) {
             std::vector<net::CommandPort::Run> one;

@@ -107,7 +107,7 @@ absl::StatusOr<net::BackupMade> StorageService::Backup(
                             backup::ReadCopies(directory));
   DOVETAIL_ASSIGN_OR_RETURN(const replica::ClusterConfig cluster,
                             StoredConfig());
-  // Clients of earlier releases send no NoteBackup.
+  // Clients of 0.4.0 send no NoteBackup.
   if (HasAllItOwns(copies.states, *replica::ComputeShared(cluster.ring->ring()),
                    replica::NodeIdOf(config_.cluster, config_.node)))
     NoteBackup(made.origin.time_ms);

@@ -26,8 +26,10 @@ absl::StatusOr<std::optional<CommandLine>> ParseCommandLine(int argc,
   for (const SettingHelp& setting : Settings()) {
     const std::string key = setting.key;
     if (key == "insecure") continue;
-    app.add_option("--" + absl::StrReplaceAll(key, {{"_", "-"}}),
-                   line.settings[key], setting.help);
+    CLI::Option* const option =
+        app.add_option("--" + absl::StrReplaceAll(key, {{"_", "-"}}),
+                       line.settings[key], setting.help);
+    if (option->get_description().empty()) option->group("");
   }
   app.add_option("--member", line.members,
                  "one of the first members of a new cluster,\n"
@@ -41,15 +43,10 @@ absl::StatusOr<std::optional<CommandLine>> ParseCommandLine(int argc,
   app.add_flag("--accept-loss", line.accept_loss,
                "start although the disk has lost writes that were fsynced,\n"
                "and discard damaged rows that no reachable replica has");
-  app.add_flag("--more-backups", line.more_backups,
-               "with --restore: other backups follow, so neither resume\n"
-               "expiry nor admit the edges of their cluster yet");
-  app.add_flag("--ttls-compared", line.ttls_compared,
-               "with --restore: `dovetail backup restore` has already\n"
-               "protected newer writes from the TTLs in the backup");
-  app.add_flag("--failback", line.failback,
-               "with --restore: apply the deletes and overwrites of a cluster\n"
-               "that has diverged from this one");
+  // Only `dovetail backup restore` sets these, with --restore.
+  app.add_flag("--more-backups", line.more_backups)->group("");
+  app.add_flag("--ttls-compared", line.ttls_compared)->group("");
+  app.add_flag("--failback", line.failback)->group("");
   app.add_option("--new-cluster", line.new_cluster,
                  "start a copy of a node's data directory as the only node of\n"
                  "a new cluster with this name; it cannot be undone");

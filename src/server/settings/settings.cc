@@ -317,8 +317,8 @@ std::vector<Setting> AdvertiseRows() {
 std::vector<Setting> RedisRows() {
   return {
       Parsed("redis_listen", &Config::redis_listen, SetText, "",
-             "HOST:PORT for Redis clients; requires `dovetail cluster\n"
-             "enable-redis`"),
+             "HOST:PORT for Redis clients; enables Redis support in\n"
+             "the cluster, permanently"),
       Parsed("redis_cluster_listen", &Config::redis_cluster_listen, SetText, "",
              "HOST:PORT for Redis Cluster clients; requires redis_listen"),
       Parsed("redis_password_file", &Config::redis_password_file, SetText, "",
@@ -521,9 +521,9 @@ std::vector<Setting> MaintenanceRows() {
       Parsed("backup_dir", &Config::backup_dir, SetText, "",
              "directory for this node's backups, preferably on the same\n"
              "file system as data_dir (default: backups in data_dir)"),
-      Parsed("restore", &Config::restore, SetText, "",
-             "backup directory to restore: join the cluster (--join), send\n"
-             "the data to its replicas, then exit"),
+      // For `dovetail backup restore`: the node joins the cluster, sends the
+      // data of this backup to its replicas, and exits.
+      Parsed("restore", &Config::restore, SetText, "", ""),
       Parsed("log_level", &Config::log_level, SetLogLevel, "info",
              "lowest level to log: debug, info, warn or error"),
       Parsed("log_format", &Config::log_json, SetLogFormat, "text",

@@ -17,7 +17,7 @@ struct Setting {
   const char* key;
   std::string default_value;  // as in a flag; empty: none, or `help` says it
   std::string range;          // "1 to 64"; empty: not a number
-  std::string help;           // ends with these two
+  std::string help;           // ends with these two; empty: it is hidden
   std::function<absl::Status(Config&, const std::string&)> set;
   // Null for settings that the process uses, not the node.
   void (*apply)(const Config&, net::Node::Config&) = nullptr;

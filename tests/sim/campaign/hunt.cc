@@ -314,7 +314,6 @@ bool TakesMany(const std::string& mutant) {
       "ttl: a backlog is not awaited",
       "ttl: a concurrent default covers an overwrite",
       "ttl: a delayed message sets the clock back",
-      "ttl: a new disk records no write times",
       "ttl: a node starts by its own fast clock",
       "ttl: a slow overwrite lowers the write time",
       "ttl: a string takes an unseen time for its own",

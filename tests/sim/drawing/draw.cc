@@ -90,8 +90,7 @@ void DrawFolding(Plan& plan, bool fleet) {
   options.fold_writers_min = chance.Between(1, 3);
   options.narrow_entries_max = chance.Between(1, 3);
   if (chance.OneIn(4))
-    options.upgrade_us = chance.LogBetween(100'000, 10'000'000);
-  options.edges_are_old = chance.OneIn(5) ? 1 : 0;
+    options.old_rows_until_us = chance.LogBetween(300'000, 20'000'000);
   options.edges_count = chance.Between(0, 4);
   options.once_sessions = chance.LogBetween(fleet ? 4 : 1, 16);
   if (!fleet) return;

@@ -91,7 +91,7 @@ void UseTtlWorkload(Plan& plan) {
   options.ttl_overwrites = 1;
   if (options.ttls == kTtlsWithoutFaults && chance.Half())
     options.tcp_links = 1;
-  options.new_disks_presume = options.nodes > 1 ? 1 : 0;
+  options.old_rows_until_us = 0;
   if (options.ttls != kTtlsWithoutFaults && chance.OneIn(8)) {
     // It accepts writes for a while without knowing the features.
     const auto last = static_cast<uint32_t>(options.nodes - 1);

@@ -104,7 +104,7 @@ void DrawVotingOptions(Plan& plan, bool always) {
   options.autopilot = chance.OneIn(4) && !always ? 0 : 1;
   options.steady_us = chance.Between(1 * kS, 2 * kS);
   options.dead_after_us = chance.Between(1 * kS, 5 * kS);
-  options.upgrade_us = 0;
+  options.old_rows_until_us = 0;
   options.gossip_period_us = std::min(options.gossip_period_us, 1 * kS);
   options.duration_us = std::max(options.duration_us, 20 * kS);
   if (!chance.OneIn(4)) return;
@@ -130,6 +130,10 @@ void DrawVotingEvents(Plan& plan) {
         founded_in_peace)
       event.at_us += kFoundingUs;
   }
+  // An upgrade from 0.4.0, perhaps in the middle of a transfer.
+  if (Stream upgrade(plan.seed, "upgrade");
+      options.autopilot == 0 && upgrade.Half())
+    options.unvoted_until_us = upgrade.Between(1 * kS, options.duration_us);
   const auto nodes = static_cast<uint32_t>(options.nodes);
   for (uint64_t n = chance.Below(3); n > 0; --n) {
     const int64_t at = chance.Between(kFoundingUs, options.duration_us);

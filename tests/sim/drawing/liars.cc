@@ -234,7 +234,6 @@ void Liars::Follow(SimCluster& cluster, uint32_t node, Stream& chance) {
   ask.names_only = chance.OneIn(4);
   if (!ask.names_only && chance.OneIn(3)) ask.compare.emplace();
   if (ask.attempt % 2 == 0) {
-    ask.version = replica::FollowVersion::k2;
     ask.writers = {kReuser};
     part.required = part.unseen;
   }

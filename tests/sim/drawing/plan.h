@@ -126,9 +126,9 @@ struct PlanOptions {
   int64_t seal_intervals_min = 128;
   int64_t fold_writers_min = 128;
   int64_t narrow_entries_max = 64;
-  // Node i enables folds and wide counters after i + 1 times this.
-  int64_t upgrade_us = 0;
-  int64_t edges_are_old = 0;  // they follow in version 1, until some restart
+  // Until then, nodes store data as release 0.1.1 did: without write times,
+  // check bytes, wide counters or folds. Not with `ttls`.
+  int64_t old_rows_until_us = 0;
   int64_t edges_count = 0;    // each start adds to counters
   int64_t once_sessions = 1;  // that exactly-once writes are spread over
   // 1: the cluster has the types of Redis: string, zset, list and hll.
@@ -139,9 +139,10 @@ struct PlanOptions {
   int64_t fsync_default = 0;  // 0: nodes have `durability = "wal"`
   // 1: removals have the default R, and wait for other replicas. 0: R = 1.
   int64_t removals_read = 0;
-  // 1: nodes have disk IDs and store their votes, and the cluster votes on
-  // rings.
+  // 1: nodes have disk IDs and store their votes. 0: no vote succeeds, and
+  // the operator commits rings as a node of 0.4.0 could, by itself.
   int64_t votes = 0;
+  int64_t unvoted_until_us = 0;  // with `votes`: as without, until then
   int64_t autopilot = 0;  // 1: as the package configures it; needs `votes`
   int64_t steady_us = 2'000'000;
   int64_t dead_after_us = 5'000'000;
@@ -171,8 +172,6 @@ struct PlanOptions {
   int64_t damaged_reads = 0;   // needs a fault of the kind `damage`
   int64_t ttls = 0;            // 1, or kTtlsWithoutFaults
   int64_t ttl_overwrites = 0;  // `ttls` also overwrites strings
-  // A new disk knows no features until it reaches a peer.
-  int64_t new_disks_presume = 0;
   // 1, or kRestoreIntoNewCluster. Needs `owners`, and no `ring`.
   int64_t restores = 0;
   int64_t backup_at_us = 0;

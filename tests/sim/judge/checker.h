@@ -99,8 +99,7 @@ class Checker final : public Observer {
   void AfterMessage(uint32_t node, replica::Shard& shard, uint32_t from,
                     const replica::Message& message) override;
   void BeforePeerDown(uint32_t node, replica::Shard& shard) override;
-  void BeforePlacement(uint32_t node, replica::Shard& shard,
-                       bool stays_member) override;
+  void BeforePlacement(uint32_t node, replica::Shard& shard) override;
   void OnPassedOn(uint32_t node, uint32_t to, replica::RequestId id,
                   const replica::ReadTicket& ticket) override;
   void OnTaken(uint32_t node, replica::Shard& shard, replica::RequestId id,

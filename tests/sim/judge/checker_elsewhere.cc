@@ -93,13 +93,7 @@ void Checker::BeforePeerDown(uint32_t node, Shard& shard) {
 }
 
 // Reads begin anew, with what is held here by now.
-void Checker::BeforePlacement(uint32_t node, Shard& shard, bool stays_member) {
-  const auto& process = *cluster_->node(node).process;
-  for (uint32_t p = 0; !stays_member && p < cluster_->partitions(); ++p) {
-    const replica::PartitionId partition{static_cast<uint16_t>(p)};
-    if (&cluster_->ShardOf(node, partition) == &shard)
-      OracleOf(partition).GaveUp(crdt::ActorBits(process.actor));
-  }
+void Checker::BeforePlacement(uint32_t node, Shard& shard) {
   for (auto& [id, pending] : pending_) {
     if (pending.at != node || !pending.handled ||
         &cluster_->ShardOf(node, pending.partition) != &shard) {

@@ -260,10 +260,7 @@ void Checker::ExpectOf(uint32_t node, Pending& pending) {
         pending.first.push_back(RemovalOf(oracle, object, visible));
     }
   }
-  const auto& lanes = cluster_->node(node).process->lanes;
-  pending.last = lanes[ShardOf(pending.partition)].has_write_times
-                     ? NeversOf(pending.batch)
-                     : std::vector<oracle::Mutation>();
+  pending.last = NeversOf(pending.batch);
   std::vector<oracle::Mutation> all = pending.first;
   all.insert(all.end(), pending.batch.begin(), pending.batch.end());
   all.insert(all.end(), pending.last.begin(), pending.last.end());

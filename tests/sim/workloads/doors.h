@@ -37,12 +37,11 @@ class Connection final : public redis::Backend,
   }
 
   bool receipts = false;
-  replica::FeatureSet enabled = replica::FeatureSet::All();
   // So many more batches are sent; after these the client is gone.
   std::optional<size_t> batches_left;
 
  private:
-  replica::FeatureSet features() const override { return enabled; }
+  absl::Status CheckEnabled() const override { return absl::OkStatus(); }
   bool KeepsReceipts() const override { return receipts; }
   replica::PartitionId PartitionOf(absl::string_view key) const override;
   void Submit(std::vector<net::CommandPort::Run> runs) override;

@@ -4,6 +4,7 @@
 #include "crdt/check.h"
 #include "replica/cluster/ring_plan.h"
 #include "tests/sim/world/seat.h"
+#include "tests/sim/world/sim_ring.h"
 
 namespace dovetail::sim {
 namespace {
@@ -55,7 +56,8 @@ ForeignNode::ForeignNode(Driver& world, uint32_t id, int64_t kind)
                                  replica::SetWeight(
                                      self, static_cast<uint32_t>(1 + epoch)),
                                  now));
-                             return cluster.Commit(0, now, /*force=*/true);
+                             return CommitAsRelease040(
+                                 cluster, now, replica::CommitRule::kForce);
                            },
                            Clocks())
                        .ok());

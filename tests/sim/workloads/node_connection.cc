@@ -123,7 +123,6 @@ void NodeConnection::Follow(net::wire::Dovetail::FollowParams::Reader request,
                             const Reply& reply) {
   replica::FollowAsk ask =
       replica::FollowAsk::Decode(net::AsString(request.getAsk())).value();
-  ask.types.Set(crdt::Type::kJson, request.getJson());
   world_.Follow(node_, id_, std::move(ask), [reply](const auto& answer) {
     reply([&answer](capnp::AnyPointer::Builder root) {
       auto out = root.initAs<net::wire::Dovetail::FollowResults>();

@@ -38,9 +38,6 @@ bool TtlHistory::WasExtended(const TtlRequest& setter, int64_t passes,
         extension.began <= setter.ended ||
         extension.at_majority >= std::min(passes - setup.skew, read))
       return false;
-    // Before the upgrade, a persist removes only the times that it observes.
-    if (!setup.has_write_times && setter.at_majority >= extension.began)
-      return false;
     if (extension.clears_ttl && !IsKnownTo(setter, extension, setup))
       return false;
     return std::ranges::none_of(requests_, [&](const TtlRequest& shorter) {
@@ -64,7 +61,7 @@ bool TtlHistory::MayBeGone(const TtlRequest& write, int64_t began,
     int64_t earliest = setter.expires.value_or(0);
     int64_t latest = earliest;
     if (!setter.expires) {
-      if (setup.has_write_times && WasStoredWithoutTtl(write)) return false;
+      if (WasStoredWithoutTtl(write)) return false;
       earliest = setter.earliest_clock + *setter.default_ttl;
       // The default of an upload may count from its arrival.
       latest = (setter.offline ? ended : std::min(setter.ended, ended)) +
@@ -73,8 +70,7 @@ bool TtlHistory::MayBeGone(const TtlRequest& write, int64_t began,
     if (earliest > ended + setup.skew) return false;
     // A time covers all that its setter observed, whatever the clocks say.
     const bool observed = write.began <= setter.ended && !setter.offline;
-    if (setup.has_write_times && latest < write.earliest_clock && !observed)
-      return false;
+    if (latest < write.earliest_clock && !observed) return false;
     return !WasExtended(setter, earliest, began, setup) ||
            !WasExtended(setter, latest, began, setup);
   };

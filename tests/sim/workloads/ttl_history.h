@@ -45,7 +45,6 @@ class TtlHistory {
   struct Setup {
     int64_t skew = 0;  // no clock is further ahead
     // False before the upgrade, when only extensions are promised to be safe.
-    bool has_write_times = true;
     // Strict majorities of different rings overlap.
     bool majorities_meet = true;
     // No fault: each request reaches all replicas within this time.

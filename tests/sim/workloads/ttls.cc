@@ -79,7 +79,6 @@ class TtlWorkload final : public Workload {
 
   struct Item {
     crdt::ObjectId object;
-    bool has_write_times = false;
     // Most histories have few changes of the time, or none would be checked.
     int64_t changes_permille = 0;
     bool has_edges = false;
@@ -149,10 +148,6 @@ class TtlWorkload final : public Workload {
     constexpr Type kTypes[] = {Type::kSet, Type::kString,   Type::kCounter,
                                Type::kMap, Type::kRegister, Type::kJson};
     Item item;
-    item.has_write_times =
-        options().upgrade_us == 0 ||
-        world_.sim().now_us() >
-            options().upgrade_us * options().nodes + kUpgradeKnownWithinUs;
     const bool is_redis = Below(6) == 0;
     item.object.bucket = is_redis        ? replica::RedisBucket(0)
                          : Below(3) == 0 ? DefaultBucket()
@@ -160,16 +155,15 @@ class TtlWorkload final : public Workload {
     item.object.key = absl::StrCat("ttl", items_.size());
     item.object.type = kTypes[Below(is_redis ? 2 : std::ssize(kTypes))];
     item.changes_permille = 50 + Below(400);
-    item.has_edges = !is_redis && item.has_write_times && Below(3) == 0;
+    item.has_edges = !is_redis && Below(3) == 0;
     item.is_overwritten = options().ttl_overwrites != 0 &&
                           item.object.type == Type::kString && Below(2) == 0;
     if (item.object.bucket == DefaultBucket()) {
       // Else it would not be known whether an overwrite clears or restarts.
-      item.is_overwritten &= HasDefaultTtl() && item.has_write_times;
+      item.is_overwritten &= HasDefaultTtl();
     }
     return items_.emplace_back(std::move(item));
   }
-  static constexpr int64_t kUpgradeKnownWithinUs = 6'000'000;
 
   TtlRequest& Draw(Item& item) {
     TtlRequest request;
@@ -354,7 +348,7 @@ class TtlWorkload final : public Workload {
                   clock = LeastClock(item)](const replica::ClientReply& reply) {
                    if (!reply.body.ok() || ResultOf(reply).more ||
                        !ExcuseForLossWithEdges(world_).empty() ||
-                       !SetupOf(item).majorities_meet ||
+                       !SetupOf().majorities_meet ||
                        world_.sim().history().WasRestoringSince(
                            (began - kEpochMs) * 1000))
                      return;
@@ -364,12 +358,12 @@ class TtlWorkload final : public Workload {
                  });
   }
 
-  TtlHistory::Setup SetupOf(const Item& item) const {
+  TtlHistory::Setup SetupOf() const {
     const History& history = world_.sim().history();
     const bool safe_rings = options().votes != 0 &&
                             history.unsafe_rings() == 0 &&
                             !history.has_unvoted_change();
-    TtlHistory::Setup setup{options().offset_ms + 1, item.has_write_times,
+    TtlHistory::Setup setup{options().offset_ms + 1,
                             !world_.sim().ring_changed() || safe_rings};
     if (options().ttls == kTtlsWithoutFaults) setup.replicated_within = 50;
     setup.links_keep_order = options().tcp_links != 0;
@@ -393,7 +387,7 @@ class TtlWorkload final : public Workload {
 
   void Check(const Item& item, const crdt::View& view, int64_t began,
              int64_t clock, bool converged) {
-    const TtlHistory::Setup setup = SetupOf(item);
+    const TtlHistory::Setup setup = SetupOf();
     for (const TtlRequest& write : item.history.requests()) {
       if (!write.value || write.refused) continue;
       const bool shown = Shows(item, view, *write.value);

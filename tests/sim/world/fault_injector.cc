@@ -255,7 +255,7 @@ void FaultInjector::DamageRow(Node& node) {
   char& byte = value[chance_.Below(value.size())];
   uint64_t bit = chance_.Below(8);
   // Nothing covers an entry's kind, 0 or 1, in rows from before the upgrade.
-  if (plan_.options.upgrade_us > 0 && !replica::HasCheckByte(value) &&
+  if (plan_.options.old_rows_until_us > 0 && !replica::HasCheckByte(value) &&
       (byte == 0 || byte == 1) && bit == 0)
     bit = 1;
   byte = static_cast<char>(byte ^ (1 << bit));

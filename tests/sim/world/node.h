@@ -84,9 +84,7 @@ struct Lane {
   std::shared_ptr<const replica::Placement> placement;
   replica::RingStamp ring;           // that it was made of; epoch 0: none
   replica::BucketProperties bucket;  // of the plan, as far as it has heard
-  replica::FeatureSet features;      // that the cluster has enabled
-  bool has_write_times = false;      // by these or the plan
-  bool presumes_write_times = false;
+  replica::ClusterFlags flags;       // as its control plane has told it
   std::set<replica::NodeId> reachable;
   std::unique_ptr<InputQueue> inputs;
   std::vector<replica::Envelope>
@@ -125,10 +123,8 @@ struct Machine {
   replica::FeatureSet features = replica::FeatureSet::All();
   uint64_t disk_bytes = 1'000'000;
   uint32_t first_port = 7000;
-  bool reads_announcements = true;  // release 0.1.1 does not
   // For nodes without shards:
   bool has_data = true;
-  bool has_undated_data = false;
   bool reports_holdings = true;  // false: the test does so
 };
 

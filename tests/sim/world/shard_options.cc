@@ -66,18 +66,4 @@ replica::ShardOptions ToShardOptions(const PlanOptions& plan) {
   return options;
 }
 
-replica::FeatureSet FeaturesAt(const PlanOptions& plan, uint32_t node,
-                               int64_t now_us) {
-  replica::FeatureSet features =
-      plan.redis != 0 ? replica::kRedisFeatures : replica::FeatureSet();
-  if (plan.conditions != 0) features.Add({replica::Feature::kConditions});
-  if (plan.protocol5 != 0) features.Add({replica::Feature::kProtocol5});
-  if (plan.schemas != 0) features.Add({replica::Feature::kSchemas});
-  if (now_us >= plan.upgrade_us * (node + 1))
-    features.Add({replica::Feature::kFolds, replica::Feature::kWideCounters,
-                  replica::Feature::kCheckBytes,
-                  replica::Feature::kWriteTimes});
-  return features;
-}
-
 }  // namespace dovetail::sim

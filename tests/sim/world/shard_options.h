@@ -10,11 +10,6 @@ namespace dovetail::sim {
 
 replica::ShardOptions ToShardOptions(const PlanOptions& plan);
 
-// What a node takes to be enabled at that time. They hear of an upgrade one by
-// one.
-replica::FeatureSet FeaturesAt(const PlanOptions& plan, uint32_t node,
-                               int64_t now_us);
-
 }  // namespace dovetail::sim
 
 #endif  // DOVETAIL_TESTS_SIM_WORLD_SHARD_OPTIONS_H_

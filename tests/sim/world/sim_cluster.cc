@@ -153,9 +153,7 @@ absl::Status SimCluster::Open(uint32_t id) {
                     chance_.Exponential(plan_.options.background_read_us),
                     done);
         });
-    lane.presumes_write_times =
-        plan_.options.new_disks_presume != 0 && actors.size() == 1;
-    UpdateFeatures(id, lane);
+    UpdateFlags(lane);
     if (plan_.options.schemas != 0) UpdateBuckets(lane, {});
     lane.shard->SetRestoring(history_.restoring());
     DOVETAIL_RETURN_IF_ERROR(lane.shard->Open(NowAt(node)));
@@ -356,6 +354,7 @@ void SimCluster::Turn(uint32_t id, uint32_t lane_index) {
   Shard& shard = *lane.shard;
   ++turns_;
   EnterNode(id);
+  UpdateRowFormat();
   UpdateDiskRoom(nodes_, id, shard, scheduler_.now_us());
   shard.SetBackgroundReads(plan_.options.background_read_us > 0);
   const Now now = NowAt(node);
@@ -367,7 +366,7 @@ void SimCluster::Turn(uint32_t id, uint32_t lane_index) {
       Handle(id, lane, std::move(*queued), now);
   }
   if (now.steady >= shard.next_deadline()) {
-    UpdateFeatures(id, lane);
+    UpdateFlags(lane);
     shard.HandleTimers(now);
     PassOnTold(id, shard);
   }
@@ -379,7 +378,6 @@ void SimCluster::Turn(uint32_t id, uint32_t lane_index) {
     abbreviations_.Expand(envelope.message);
   }
   observer_.OnTurn(id, shard, shown);
-  CheckFormatsSent(id, shown);
   TraceTurn(id, lane_index, inputs.size(), output);
   if (output.fatal.ok()) output.fatal = BeginDiskWork(id, lane_index, output);
   if (!output.fatal.ok()) {
@@ -467,7 +465,6 @@ void SimCluster::Handle(uint32_t id, Lane& lane, net::Queued queued, Now now) {
     observer_.BeforeRequest(id, shard, *request);
     shard.HandleRequest(std::move(*request), now);
   } else if (auto* peer = std::get_if<PeerInput>(&input)) {
-    if (peer->from != NodeId{id}) EndPresumption(id, lane);
     Message copy = peer->message;
     const bool abridged = whole_.MakeWhole(copy);
     abbreviations_.Expand(copy);
@@ -493,23 +490,20 @@ void SimCluster::HandleControl(uint32_t id, Lane& lane, Input input, Now now) {
   if (const auto* ring = std::get_if<net::NewPlacement>(&input)) {
     // That nothing moves any more changes no owners.
     if (ring->ring != lane.ring) ring_heard_us_ = now_us();
-    const bool stays_member = lane.placement->Find(NodeId{id}) != nullptr &&
-                              ring->placement->Find(NodeId{id}) != nullptr;
     lane.placement = ring->placement;
     lane.ring = ring->ring;
-    observer_.BeforePlacement(id, shard, stays_member);
+    observer_.BeforePlacement(id, shard);
     return shard.HandlePlacement(*ring->placement, now);
   }
-  if (const auto* features = std::get_if<net::NewFeatures>(&input)) {
-    lane.features = features->enabled;
-    return UpdateFeatures(id, lane);
+  if (const auto* flags = std::get_if<net::NewFlags>(&input)) {
+    lane.flags = flags->flags;
+    return UpdateFlags(lane);
   }
   if (const auto* all = std::get_if<net::NewBuckets>(&input))
     return UpdateBuckets(lane, *all->buckets);
   if (const auto* link = std::get_if<net::PeerChange>(&input)) {
     lane.reachable.erase(link->peer);
     if (link->up) lane.reachable.insert(link->peer);
-    if (link->up) EndPresumption(id, lane);
     if (!link->up) observer_.BeforePeerDown(id, shard);
   }
   net::TellShard(std::move(input), shard, now);

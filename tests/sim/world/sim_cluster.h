@@ -64,8 +64,7 @@ class Observer {
                             uint32_t /*from*/,
                             const replica::Message& /*message*/) {}
   virtual void BeforePeerDown(uint32_t /*node*/, replica::Shard& /*shard*/) {}
-  virtual void BeforePlacement(uint32_t /*node*/, replica::Shard& /*shard*/,
-                               bool /*stays_member*/) {}
+  virtual void BeforePlacement(uint32_t /*node*/, replica::Shard& /*shard*/) {}
   // It is passed on, and known by this ticket.
   virtual void OnPassedOn(uint32_t /*node*/, uint32_t /*to*/,
                           replica::RequestId /*id*/,
@@ -212,6 +211,11 @@ class SimCluster {
   // data is on its way, unless it is forced.
   void Stage(uint32_t node, uint32_t subject, int64_t change);
   void Commit(uint32_t node, bool force);
+  // See PlanOptions::votes.
+  bool CanVote() const {
+    return plan_.options.votes != 0 &&
+           now_us() >= plan_.options.unvoted_until_us;
+  }
   // What it says cannot be had in some clusters, and is refused.
   void SetBucket(uint32_t node, const BucketSays& says);
   void ChangeRights(uint32_t node, const RightsSay& say);
@@ -272,11 +276,10 @@ class SimCluster {
       if (listener.*callback) (listener.*callback)(event);
     }
   }
-  void UpdateFeatures(uint32_t node, Lane& lane);
+  void UpdateFlags(Lane& lane);
+  void UpdateRowFormat();
   void UpdateBuckets(Lane& lane, replica::BucketDefaults buckets) const;
   // A node learns the features before its shards hear of a peer.
-  void EndPresumption(uint32_t node, Lane& lane);
-  void CheckFormatsSent(uint32_t node, const replica::Output& output);
   // `done` is an input once the disk has taken its time.
   void AfterDisk(uint32_t node, uint32_t lane, int64_t us, Input done);
   void TraceTurn(uint32_t node, uint32_t lane, size_t inputs,

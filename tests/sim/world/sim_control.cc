@@ -94,17 +94,19 @@ ControlPlane::Setup SimControl::MakeSetup(replica::DiskId disk) {
   setup.compute = std::bind_front(&SimCluster::RingOf, &world_);
   // Without votes, a wiped disk gets the same nonce and rejoins by its member
   // list.
-  setup.own = {.founder = options.founders != 0, .nonce = id_ + 1};
+  if (options.founders != 0) setup.own = {.founder = true, .nonce = id_ + 1};
+  setup.voting.save_vote = [this](const replica::VoteState& vote) {
+    return Store(node_.machine.stores_votes && world_.CanVote(), files_.vote,
+                 vote);
+  };
   if (options.votes == 0) return setup;
   setup.stored = files_.announcements;
   setup.own = setup.stored.Of(setup.self.id).value_or(replica::Announcement());
   setup.own.features = machine.features;
   setup.own.nonce = disk;
-  setup.own.has_undated_data = machine.has_undated_data;
-  setup.voting = {machine.weight, options.autopilot != 0, files_.vote,
-                  [this](const replica::VoteState& vote) {
-                    return Store(node_.machine.stores_votes, files_.vote, vote);
-                  }};
+  setup.voting.weight = machine.weight;
+  setup.voting.autopilot = options.autopilot != 0;
+  setup.voting.stored = files_.vote;
   return setup;
 }
 

@@ -44,8 +44,6 @@ LinkedEdgeOptions SimEdges::DrawOptions(Seat& seat) {
   options.edge.partitions = 1u << chance_.Below(6);
   options.download.page_bytes_min = size_t{64} << chance_.Below(9);
   options.download.page_bytes_max = 4 * options.download.page_bytes_min;
-  if (plan_.options.edges_are_old != 0)
-    options.download.version_max = replica::FollowVersion::k1;
   options.narrow_entries_max =
       static_cast<size_t>(plan_.options.narrow_entries_max) + seat.number % 2;
   return options;
@@ -163,8 +161,6 @@ void SimEdges::Restart(Seat& seat) {
     seat.in_image = seat.memory;
   }
   seat.memory.may_go_back = seat.memory.was_full;
-  if (Strikes(plan_.options.edges_are_old, 4))
-    edge.options().download.version_max = replica::FollowVersion::k2;
   edge.Start();
   for (int64_t i = 0; i < plan_.options.edges_count; ++i)
     Write(seat, watch_.DrawAddition());

@@ -81,7 +81,7 @@ void SimCluster::Believe(uint32_t id, uint32_t peer, crdt::ActorId process) {
              [&] { return absl::StrCat("node ", id, " of node ", peer); });
   if (!first_ring_) return PushToAll(id, LinkOf(id, peer));
   std::optional<replica::Announcement> hello;
-  if (up && plan_.options.founders != 0 && node.machine.reads_announcements)
+  if (up && plan_.options.founders != 0)
     hello = control(peer).cluster().announcements().Of(NodeId{peer});
   control(id).Queue([peer, up, hello, process](replica::ControlPlane& plane,
                                                replica::Now now) {
@@ -91,19 +91,8 @@ void SimCluster::Believe(uint32_t id, uint32_t peer, crdt::ActorId process) {
 }
 
 net::PeerChange SimCluster::LinkOf(uint32_t id, uint32_t peer) const {
-  using replica::Feature;
   const crdt::ActorId process = nodes_[id].believes[peer];
-  replica::FeatureSet knows = replica::FeatureSet::All();
-  // In random runs, some processes stand for an earlier release.
-  if (hooks_ != nullptr && crdt::ActorBits(process) % 7 == 0)
-    knows = knows.Without({Feature::kContextDeltas, Feature::kRowSlices,
-                           Feature::kWriteAuthors, Feature::kClientTags,
-                           Feature::kDigestReads});
-  // With those, leases need short round trips.
-  if (!knows.Has(Feature::kRowSlices) &&
-      plan_.options.region_round_trip_us < 50'000)
-    knows = knows.Without({Feature::kWideArea});
-  return {NodeId{peer}, process != kNobody, process, knows};
+  return {NodeId{peer}, process != kNobody, process};
 }
 
 void SimCluster::Mend(uint32_t from, uint32_t to) {

@@ -108,9 +108,13 @@ void SimCluster::Commit(uint32_t id, bool force) {
     const uint64_t epoch = cluster.config().epoch();
     // Not everybody is waited for who cannot be reached.
     const bool settled = cluster.settled();
-    absl::Status status = cluster.Commit(0, now);
+    const auto commit_by = [&](replica::CommitRule rule) {
+      return CanVote() ? cluster.Commit(0, now, rule)
+                       : CommitAsRelease040(cluster, now, rule);
+    };
+    absl::Status status = commit_by(replica::CommitRule::kSafe);
     const bool refused = absl::IsFailedPrecondition(status);
-    if (force && refused) status = cluster.Commit(0, now, true);
+    if (force && refused) status = commit_by(replica::CommitRule::kForce);
     const auto& ring = cluster.config().ring;
     if (status.ok() && ring->epoch() > epoch && !ring->voted() &&
         (refused || !settled || !ring->before()->gone.empty())) {

@@ -105,6 +105,29 @@ std::shared_ptr<const replica::Placement> FirstPlacement(const Plan& plan) {
       replica::PlacementOf(*ring, first.lineage()));
 }
 
+absl::Status CommitAsRelease040(Cluster& cluster, absl::Duration now,
+                                replica::CommitRule rule) {
+  DOVETAIL_ASSIGN_OR_RETURN(const replica::Plan plan, cluster.MakePlan());
+  const replica::ClusterSnapshot snapshot = cluster.voting().Snapshot(now);
+  // It does not wait for nodes that it cannot reach.
+  const auto is_filling = [](const auto& entry) {
+    const replica::NodeReport& node = entry.second;
+    return node.in_ring && node.member.weight > 0 && node.up_for && !node.done;
+  };
+  if (rule == replica::CommitRule::kSafe && !cluster.settled() &&
+      std::ranges::any_of(snapshot.nodes, is_filling))
+    return absl::FailedPreconditionError("data is still moving");
+  const auto stays = [&cluster](const replica::RingMember& member) {
+    return cluster.ring().Find(member.id) != nullptr;
+  };
+  if (cluster.provisional() && std::ranges::none_of(plan.target.members, stays))
+    return absl::FailedPreconditionError("a founder has to stay");
+  ClusterConfig next = cluster.config();
+  DOVETAIL_RETURN_IF_ERROR(replica::Commit(next, plan, snapshot.self));
+  cluster.MergeConfig(next, std::nullopt, now);
+  return absl::OkStatus();
+}
+
 uint64_t SimCluster::RegionMates(uint32_t node) const {
   uint64_t mates = 0;
   for (uint32_t id = 0; id < size(); ++id) {

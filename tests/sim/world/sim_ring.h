@@ -24,6 +24,12 @@ replica::RingMember MemberOf(const Plan& plan, uint32_t node);
 replica::CommittedRing FirstRingOf(const Plan& plan);
 std::shared_ptr<const replica::Placement> FirstPlacement(const Plan& plan);
 
+// Commits what is staged without a vote, as a node of 0.4.0 does unless its
+// cluster has enabled them. Such rings stay in use until the first vote.
+absl::Status CommitAsRelease040(
+    replica::Cluster& cluster, absl::Duration now,
+    replica::CommitRule rule = replica::CommitRule::kSafe);
+
 }  // namespace dovetail::sim
 
 #endif  // DOVETAIL_TESTS_SIM_WORLD_SIM_RING_H_

@@ -28,24 +28,22 @@ absl::Status RemoveLostOutNodes(replica::Cluster& cluster, absl::Duration now) {
 
 void VotingOperator::Start() {
   const PlanOptions& options = world_.sim().options();
-  if (options.votes == 0) return;
+  if (options.votes == 0 || options.autopilot == 0) return;
   const size_t at = world_.random().Below(world_.size());
   if (world_.runs(at)) {
     const replica::ClusterConfig& config = world_.cluster(at).config();
     const absl::Duration steady = absl::Milliseconds(options.steady_us / 1000);
-    const bool is_set = options.autopilot == 0 ||
-                        config.autopilot.settings().steady() == steady;
-    if (is_set && world_.IsVotedEverywhere()) return;
+    if (config.autopilot.settings().steady() == steady &&
+        world_.IsVotedEverywhere())
+      return;
     world_
         .Do(at,
             [&](replica::Cluster& cluster, absl::Duration now) {
-              if (!is_set)
-                return cluster.voting().Set(
-                    {true, steady, absl::Microseconds(options.dead_after_us)},
-                    now);
-              return cluster.voting().proposing()
-                         ? absl::OkStatus()
-                         : cluster.voting().Enable(now);
+              if (config.autopilot.settings().steady() == steady)
+                return absl::OkStatus();
+              return cluster.voting().Set(
+                  {true, steady, absl::Microseconds(options.dead_after_us)},
+                  now);
             })
         .IgnoreError();  // tried again
   }

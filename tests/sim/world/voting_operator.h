@@ -15,7 +15,7 @@ class VotingOperator {
  public:
   explicit VotingOperator(Driver& world) : world_(world) {}
 
-  // Enables votes and configures the autopilot, as soon as that is possible.
+  // Configures the autopilot, as soon as that is possible.
   void Start();
   // Call each second once the faults have ended. It discards staged changes,
   // and forces a commit if the cluster is stuck in a way that the manual
