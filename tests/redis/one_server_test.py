@@ -55,7 +55,9 @@ def cursors(site):
         harness.require(len(found) == len(set(found)) == 40, f"{scan}: {found}")
     clients[0].expect(b"-ERR the cursor", "scan", 12345)
     site.run("a", "--w all json write redis:0 a {}")
-    harness.require(b"\nh\r" in clients[0].call("scan", 0, "count", 1),
+    # As in Redis, a page can be empty although the scan goes on.
+    cursor = clients[0].call("scan", 0, "count", 1).split()[2]
+    harness.require(b"\nh\r" in clients[0].call("scan", cursor, "count", 1),
                     "a document stops a scan")
 
 
@@ -126,6 +128,7 @@ def password_file(site):
     with open(private, "w") as file:
         for form in ("{} # shop", "= {}", '"{}"', "{}#plain"):
             print("web", form.format("s" * 16), file=file)
+    site.with_redis = True
     site.start("a", "--redis-password-file passwords")
     warned = re.findall(r"line (\d): the password is", site.log("a"))
     harness.require(warned == ["1", "2", "3"], f"it warns of lines {warned}")
