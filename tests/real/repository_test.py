@@ -100,7 +100,10 @@ def commands(site):
         require_valid(site, wanted)
 
     site.found("x")
-    file = pathlib.Path(max(bulk.files_in("repo/files"), key=os.path.getsize))
+    # The values in older files are overwritten, so nothing reads them.
+    file = pathlib.Path(max(
+        bulk.files_in("repo/files"),
+        key=lambda it: (os.path.getsize(it) > 100_000, os.path.getmtime(it))))
     flipped = bytearray(file.read_bytes())
     flipped[len(flipped) // 2] ^= 1
     for damage in (lambda: file.write_bytes(flipped), file.unlink):
