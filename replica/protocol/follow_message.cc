@@ -14,7 +14,7 @@
 namespace dovetail::replica {
 namespace {
 
-constexpr uint8_t kFollowVersion = 2;
+constexpr uint8_t kFollowLayout = 2;
 constexpr size_t kFollowRefusalBytesMax = 4096;
 // In the byte of a partition's status.
 constexpr uint8_t kHasApplied = 0x80;
@@ -51,7 +51,7 @@ crdt::ObjectId ReadObjectId(crdt::Reader& in) {
 // partitions.
 bool ReadVersion(crdt::Reader& in) {
   const uint8_t version = in.Byte();
-  if (version != 1 && version != kFollowVersion) in.Fail("unknown version");
+  if (version != 1 && version != kFollowLayout) in.Fail("unknown version");
   return version == 1;
 }
 
@@ -309,7 +309,7 @@ size_t MemoryOf(const FollowAsk& ask) {
 std::string FollowAsk::Encode() const {
   std::string bytes;
   crdt::Writer out(&bytes);
-  out.Byte(is_version_1 ? 1 : kFollowVersion);
+  out.Byte(is_version_1 ? 1 : kFollowLayout);
   out.Varint(subscriptions.size());
   for (const Subscription& one : subscriptions) {
     out.Bytes(one.bucket);
@@ -397,7 +397,7 @@ absl::StatusOr<FollowAsk> FollowAsk::Decode(absl::string_view bytes) {
 std::string FollowAnswer::Encode() const {
   std::string bytes;
   crdt::Writer out(&bytes);
-  out.Byte(kFollowVersion);
+  out.Byte(kFollowLayout);
   out.Varint(refusals.size());
   for (const Refusal& refusal : refusals) {
     out.Varint(refusal.subscription);

@@ -178,7 +178,8 @@ process_test("real: an undecided vote, and votes beside the previous release"
 process_test("real: an isolated node cannot commit the removal of the others"
              minority_test.py isolated_commit)
 process_test("real: a wiped node that is alone takes no document"
-             minority_test.py wiped_and_alone)
+             minority_test.py wiped_and_alone configuration_lost)
+process_test("real: signing keys are fetched through a proxy" key_fetch_test.py)
 process_test("real: the autopilot's demo ends with three copies of every write"
              ../demo/grow_demo.py FULL)
 process_test("real: the regions demo fails no request and keeps data near"

@@ -73,5 +73,20 @@ def wiped_and_alone(site):
     site.run("a", """json write shop k '{"n":1}'""")
 
 
+def configuration_lost(site):
+    """A single node has nobody to learn it from."""
+    site.found("a")
+    site.run("a", """json write shop k '{"n":1}'""")
+    site.kill("a")
+    pathlib.Path("a/CLUSTER").unlink()
+    site.start("a")
+    site.run("a", INVALID, "documents need the cluster's configuration", 1)
+    site.run("a", "cluster status", "lost the cluster's.*upgrade finish")
+    site.run("a", "cluster upgrade finish")
+    site.run("a", "json read shop k", '"n": ?1')
+    site.run("a", """json write shop k '{"n":2}'""")
+
+
 if __name__ == "__main__":
-    sys.exit(by_hand.main(__doc__, isolated_commit, wiped_and_alone))
+    sys.exit(by_hand.main(__doc__, isolated_commit, wiped_and_alone,
+                          configuration_lost))
