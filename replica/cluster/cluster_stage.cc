@@ -36,6 +36,16 @@ absl::Status IsMember(const std::string& name) {
       absl::StrCat("\"", name, "\" is already a member"));
 }
 
+// The members vote by themselves on rings that move no data, such as their
+// first. That must not fail a commit whose plan was read just before.
+bool HasSamePlanAsOn(uint64_t epoch, const ClusterConfig& config) {
+  const std::optional<RingBefore>& before = config.ring->before();
+  if (!before || config.staged.empty()) return false;
+  RingSpec ring = config.ring->ring();
+  ring.epoch = epoch;
+  return ring == before->ring;
+}
+
 }  // namespace
 
 absl::Status Cluster::Stage(StagedChange change, absl::Duration now) {
@@ -197,7 +207,8 @@ absl::StatusOr<Plan> Cluster::MakePlan(CommitRule rule) const {
 absl::Status Cluster::Commit(uint64_t base_epoch, absl::Duration now,
                              CommitRule rule) {
   DOVETAIL_ASSIGN_OR_RETURN(const Plan plan, MakePlan(rule));
-  if (base_epoch != 0 && base_epoch != plan.base_epoch) {
+  if (base_epoch != 0 && base_epoch != plan.base_epoch &&
+      !HasSamePlanAsOn(base_epoch, config_)) {
     return absl::FailedPreconditionError(
         absl::StrCat("the ring is at epoch ", plan.base_epoch,
                      " now; check the plan again"));

@@ -101,6 +101,27 @@ TEST_CASE("Votes: the first one needs every member, and no command") {
   CHECK(world.cluster(A).config().autopilot.unused());
 }
 
+TEST_CASE("Votes: a plan outlasts the first vote, but no other commit") {
+  World world({});
+  const auto commit_on = [&world](uint64_t epoch, uint32_t weight) {
+    return world.Do(A, [&](replica::Cluster& its, absl::Duration now) {
+      REQUIRE(its.StageNamed(
+                     {ChangeKind::kWeight,
+                      world.cluster(A).ring().Find(IdOf(B))->name, "", weight},
+                     now)
+                  .ok());
+      return its.Commit(epoch, now);
+    });
+  };
+  world.RunFor(absl::Seconds(20));
+  REQUIRE(world.ring().epoch() == 2);
+  CHECK(commit_on(1, 200) == absl::OkStatus());
+  world.RunFor(absl::Seconds(20));
+  REQUIRE(world.ring().epoch() == 3);
+  for (const uint64_t epoch : {1U, 2U})
+    CHECK(Mentions(commit_on(epoch, 300), "check the plan again"));
+}
+
 TEST_CASE("Votes: an isolated node cannot remove the others, even at first") {
   for (const bool has_voted : {false, true}) {
     CAPTURE(has_voted);

@@ -76,7 +76,7 @@ def grow(cluster):
             ["cluster", "plan", "--json"], cluster.nodes[0]).stdout)),
         "the plan to reach a", SECONDS_MAX)
 
-    commit(cluster, cluster.nodes[0], "--epoch", "2")
+    commit(cluster, cluster.nodes[0], "--epoch", "1")
     for node in cluster.nodes:
         harness.wait_until(lambda: cluster.view(node)["epoch"] == 3,
                            f"epoch 3 at {node.name}", SECONDS_MAX)
