@@ -611,12 +611,14 @@ std::vector<std::string> Cluster::UnreachableMembers() const {
 
 absl::Status Cluster::CheckUpgraded() const {
   const std::vector<std::string> unreachable = UnreachableMembers();
-  if (config_.origin && (config_.complete || unreachable.empty()))
-    return CheckSupported(FeatureSet::All());
-  return absl::FailedPreconditionError(
-      absl::StrCat("the members have not all met yet",
-                   unreachable.empty() ? "" : "; start or remove ",
-                   absl::StrJoin(unreachable, ", ")));
+  const absl::Status upgraded =
+      config_.origin && (config_.complete || unreachable.empty())
+          ? CheckSupported(FeatureSet::All())
+          : absl::FailedPreconditionError("the members have not all met yet");
+  if (upgraded.ok()) return upgraded;
+  return absl::FailedPreconditionError(absl::StrCat(
+      upgraded.message(), unreachable.empty() ? "" : "; start or remove ",
+      absl::StrJoin(unreachable, ", ")));
 }
 
 void Cluster::EnableRedis(absl::Duration now) {

@@ -57,7 +57,7 @@ absl::Status CheckDiskAdmitted(const Placement& placement, NodeId node,
   return absl::UnavailableError(
       absl::StrCat(placement.NameOf(node),
                    " has a new disk, which does not count for strict quorums "
-                   "until the next ring"));
+                   "until the next ring; see `dovetail cluster health`"));
 }
 
 absl::StatusOr<ReplicaSet> ReplicaSet::Resolve(

@@ -15,8 +15,10 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "crdt/check.h"
+#include "replica/access/rights.h"
 #include "replica/cluster/placement_of.h"
 #include "replica/ownership/placement.h"
+#include "replica/schema/schema_patterns.h"
 #include "replica/shard/shard.h"
 #include "replica/store/keys.h"
 #include "replica/store/rocks_storage.h"
@@ -206,6 +208,22 @@ absl::Status FindPlacement(replica::Storage& storage, const std::string& bucket,
   return absl::OkStatus();
 }
 
+// Programs of 0.4.0 refuse a backup with a feature that they do not know, and
+// scheduled backups must outlast the upgrade of the nodes.
+replica::ClusterConfig WithFeaturesInUse(replica::ClusterConfig config) {
+  const auto is_new_rule = [](const replica::RightsRule& rule) {
+    return replica::EndOfDenial(rule.place) != 0;
+  };
+  const auto is_new_schema = [](const replica::SchemaDefinition& schema) {
+    return !replica::CheckNewSchema(schema.text, true).ok() &&
+           replica::CheckNewSchema(schema.text, false).ok();
+  };
+  if (std::ranges::none_of(config.rights.Rules(), is_new_rule) &&
+      std::ranges::none_of(config.schemas.All(), is_new_schema))
+    config.features = config.features.Without({replica::Feature::kProtocol5});
+  return config;
+}
+
 // Also checks the files against the manifest.
 absl::StatusOr<replica::ClusterConfig> ReadConfig(const std::string& directory,
                                                   const Manifest& manifest) {
@@ -319,9 +337,9 @@ absl::StatusOr<Manifest> Create(replica::Storage& storage,
   const std::string database = absl::StrCat(directory, "/", kDatabase);
   DOVETAIL_RETURN_IF_ERROR(storage.Checkpoint(database));
   if (settings != nullptr) {
-    DOVETAIL_RETURN_IF_ERROR(
-        files::WriteFile(absl::StrCat(database, "/", kSettingsFile),
-                         replica::EncodeClusterConfig(*settings)));
+    DOVETAIL_RETURN_IF_ERROR(files::WriteFile(
+        absl::StrCat(database, "/", kSettingsFile),
+        replica::EncodeClusterConfig(WithFeaturesInUse(*settings))));
   }
   Manifest manifest;
   manifest.origin = origin;

@@ -60,6 +60,12 @@ constexpr Problem kUnreachableAndNeeded{
     "It may have the only copy of recent writes. Start the node or repair its "
     "network. Only if its disk is lost, give up those writes:",
     kRemoveNode};
+constexpr Problem kUnreachableVoter{
+    kDegraded, "unreachable", "Unreachable",
+    "The ring cannot change without it, and it may have the only copy of "
+    "recent "
+    "writes. Start the node or repair its network. Only if its disk is lost:",
+    "dovetail cluster remove NODE && dovetail cluster commit --without-vote"};
 constexpr Problem kUntrusted{
     kDegraded, "untrusted_certificate", "TLS handshakes fail",
     "Open connections still work, but new ones do not. Restart nothing until "
@@ -152,8 +158,9 @@ constexpr Problem kBootstrapping{
     kHealthy, "transfers", "Receiving data",
     "To follow the progress:", "dovetail cluster transfers"};
 constexpr Problem kRedisBlocked{
-    kCritical, "redis_blocked", "The Redis port rejects all commands",
-    "The node tries again by itself. To move the objects aside:",
+    kCritical, "redis_blocked", "The Redis port serves no data",
+    "The node tries again by itself. Export the objects, and then delete them "
+    "with `dovetail bucket clear`:",
     "dovetail export BUCKET"};
 constexpr Problem kNoReport{kHealthy, "no_report", "No health report",
                             "It has just connected."};
@@ -289,6 +296,8 @@ class Assessment {
 
   const Problem& UnreachableProblem() const {
     if (cut_off_) return kUnreachableFromMinority;
+    // The first vote needs every member.
+    if (!cluster_.config.ring->voted()) return kUnreachableVoter;
     return 2 * cluster_.copies.fewest < cluster_.copies.wanted
                ? kUnreachableAndNeeded
                : kUnreachable;

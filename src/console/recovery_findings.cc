@@ -154,7 +154,8 @@ std::optional<Finding> FindBlockedAutopilot(const Survey& cluster) {
                    "Too many replicas are on new disks: " + NamesText(wiped),
                    "Strict requests fail, and the ring cannot change. Put the "
                    "old disks back, or continue with the remaining replicas, "
-                   "which may lack recent writes:",
+                   "which may lack recent writes. Run this at a node that has "
+                   "kept its disk:",
                    cannot_vote ? "dovetail cluster commit --without-vote"
                                : "dovetail cluster commit --force",
                    wiped};
@@ -163,7 +164,9 @@ std::optional<Finding> FindBlockedAutopilot(const Survey& cluster) {
   const std::set<std::string> passing = {
       "", "steady", "down", "transfers", "hold", "paused", "stalled"};
   if (passing.contains(autopilot.reason)) return std::nullopt;
-  return Finding{Severity::kDegraded, "autopilot", "The autopilot is blocked",
+  return Finding{Severity::kDegraded, "autopilot",
+                 cluster.config.ring->voted() ? "The autopilot is blocked"
+                                              : "The first vote is waiting",
                  autopilot.waiting, "dovetail cluster autopilot"};
 }
 

@@ -205,6 +205,30 @@ def unfinished_from_0_1_1(options, directory):
     unfinished(options, directory, "unfinished-0.1.1")
 
 
+def old_backups_and_old_nodes(options, directory):
+    """An old node knows of no upgrade, and an old command of no feature."""
+    old = previous_release.binaries()
+    repository = os.path.join(directory, "repository")
+    with Cluster(old, directory, names=("a",)) as cluster:
+        a, = cluster.nodes
+        expect(cluster, a, "set add b k x")
+        cluster.binaries = options.bin
+        expect_refusal(cluster, a, FINISH, "node a runs an earlier release")
+        expect(cluster, a, "cluster status", "features not enabled yet")
+        restart(cluster, a)
+        expect(cluster, a, FINISH)
+        cluster.binaries = old
+        cluster.run(["backup", "create", "x", "--to", repository], a)
+        cluster.run(["backup", "verify", repository], a)
+
+        # That release would not deny anything by this rule.
+        cluster.binaries = options.bin
+        expect(cluster, a, "deny client/web --for 1h")
+        cluster.binaries = old
+        expect_refusal(cluster, a, f"backup create y --to {repository}",
+                       "a later release")
+
+
 def old_node_in_new_cluster(options, directory):
     with Cluster(options.bin, directory, names=("a",)) as cluster:
         cluster.binaries = previous_release.binaries()
@@ -234,7 +258,7 @@ CASES = {case.__name__: case for case in (
     waiting_commands, new_cluster, grown_from_released_node,
     wiped_majority_restarts, old_node_beside_new_ones, unfinished_from_0_3_0,
     unfinished_from_0_1_1, old_node_in_new_cluster,
-    wiped_founder_among_old_nodes)}
+    old_backups_and_old_nodes, wiped_founder_among_old_nodes)}
 
 
 def test(options, directory):

@@ -58,6 +58,20 @@ absl::StatusOr<Gaps> OpenGaps(Client& client) {
                                              : Gaps();
 }
 
+// A node of an earlier release does not know that anything is pending.
+absl::Status CheckSameRelease(const ClusterView& view) {
+  if (view.features.empty() && view.pending_features.empty())
+    return absl::OkStatus();  // the caller may not see them
+  for (const replica::FeatureRow& row : replica::kFeatureTable) {
+    if (std::ranges::contains(view.features, row.name) ||
+        std::ranges::contains(view.pending_features, row.name))
+      continue;
+    return absl::FailedPreconditionError(
+        replica::UnsupportedBy(crdt::Word(view.node_name), {row.feature}));
+  }
+  return absl::OkStatus();
+}
+
 void WarnOfOpenGaps(const Gaps& gaps, std::ostream& out) {
   for (const replica::RegionalGap& gap : gaps) {
     out << "dovetail: warning: " << crdt::Word(gap.name)
@@ -399,6 +413,8 @@ Exit RunClusterStatus(Client& client, const Output& output) {
                << (view.upgrade_blocked_by.empty() ? "" : "; ")
                << view.upgrade_blocked_by << "\n";
   }
+  if (const absl::Status same = CheckSameRelease(view); !same.ok())
+    output.out << "features not enabled yet: " << same.message() << "\n";
   if (!view.voting_config.empty())
     output.out << "autopilot: " << AutopilotSummary(view.autopilot) << "\n";
   PrintWarnings(view.warnings, output.out);
@@ -506,6 +522,12 @@ Exit RunClusterAdmin(Client& client, const ClusterAdmin& admin,
   const bool committed = std::holds_alternative<net::CommitPlan>(admin);
   const bool previews = std::holds_alternative<net::ShowPlan>(admin);
   const auto gaps = committed || previews ? OpenGaps(client) : Gaps();
+  if (std::holds_alternative<net::FinishUpgrade>(admin)) {
+    const auto view = client.Cluster();
+    const absl::Status same =
+        view.ok() ? CheckSameRelease(*view) : view.status();
+    if (!same.ok()) return Fail(output, OperationKind::kRead, same);
+  }
   const auto plan = client.Administer(admin);
   if (!plan.ok()) return Fail(output, OperationKind::kMutation, plan.status());
   if (!previews) output.NoteEffect();
