@@ -610,15 +610,14 @@ std::vector<std::string> Cluster::UnreachableMembers() const {
 }
 
 absl::Status Cluster::CheckUpgraded() const {
-  const std::vector<std::string> unreachable = UnreachableMembers();
-  const absl::Status upgraded =
-      config_.origin && (config_.complete || unreachable.empty())
+  const std::string down = absl::StrJoin(UnreachableMembers(), ", ");
+  const absl::Status done =
+      config_.origin && (config_.complete || down.empty())
           ? CheckSupported(FeatureSet::All())
           : absl::FailedPreconditionError("the members have not all met yet");
-  if (upgraded.ok()) return upgraded;
-  return absl::FailedPreconditionError(absl::StrCat(
-      upgraded.message(), unreachable.empty() ? "" : "; start or remove ",
-      absl::StrJoin(unreachable, ", ")));
+  if (done.ok() || down.empty()) return done;
+  return {done.code(),
+          absl::StrCat(done.message(), "; start or remove ", down)};
 }
 
 void Cluster::EnableRedis(absl::Duration now) {
