@@ -191,20 +191,9 @@ TEST_CASE("Node: hello, status and listing answer") {
   CHECK(keys.back() == "k129");
 }
 
-// At all four nodes. The first vote leads to epoch 2.
-void AwaitEpoch(Cluster& cluster, uint64_t epoch) {
-  RunUntil(cluster.loop, [&] {
-    for (uint32_t i = 0; i < 4; ++i) {
-      if (!cluster.stored.contains(i) || cluster.stored[i].epoch() != epoch)
-        return false;
-    }
-    return true;
-  });
-}
-
 TEST_CASE("Node: who joins before the first write owns a part after a commit") {
   Cluster cluster(4, 3);
-  AwaitEpoch(cluster, 2);
+  cluster.AwaitFirstVote();
   auto caller = cluster.Call(3);  // it serves though it owns nothing
   auto& scope = cluster.loop.wait_scope();
   const auto view = [&] {
@@ -241,7 +230,7 @@ TEST_CASE("Node: who joins before the first write owns a part after a commit") {
     committed = administer(CommitPlan{staged->epoch});
   } while (!committed.ok());
   CHECK(committed->epoch == 3);
-  AwaitEpoch(cluster, 3);
+  cluster.AwaitEpoch(3);
   uint32_t owned = 0;
   for (const ClusterMember& member : view().members) {
     CHECK(member.in_ring);
@@ -270,7 +259,7 @@ TEST_CASE("Node: who joins before the first write owns a part after a commit") {
 TEST_CASE(
     "Node: what is known of the cluster is stored when it changes alone") {
   Cluster cluster(4, 3);
-  AwaitEpoch(cluster, 2);
+  cluster.AwaitFirstVote();
   const auto caller = cluster.Call(0);
   auto& scope = cluster.loop.wait_scope();
   const auto administer = [&](const ClusterAdmin& admin) {
@@ -321,9 +310,10 @@ TEST_CASE("Node: every node hears what the others carry") {
     const auto view = DecodeClusterView(reply.getCluster());
     REQUIRE(view.ok());
     REQUIRE(view->members.size() == 3);
+    // The first vote leads to epoch 2.
     const auto heard = [](const ClusterMember& member) {
       return member.load.has_value() && member.load->entries == 50 &&
-             member.load->held > 0 && member.load->epoch == 1;
+             member.load->held > 0 && member.load->epoch == 2;
     };
     if (std::all_of(view->members.begin(), view->members.end(), heard)) break;
   }
@@ -419,6 +409,7 @@ TEST_CASE("Node: a level that cannot be met is refused at once") {
 
 TEST_CASE("Node: who calls by an older ring is told, by a newer one waits") {
   Cluster cluster(2);
+  cluster.AwaitFirstVote();
   auto caller = cluster.Call(0);
   auto call = [&](const replica::RingStamp& ring) {
     const ClientOperation operation = Add("k", "x");
@@ -463,6 +454,7 @@ TEST_CASE("Node: who calls by an older ring is told, by a newer one waits") {
 TEST_CASE("Node: listings too are told of a newer ring, or wait for it") {
   Cluster cluster(2);
   cluster.AwaitFounded(0);
+  cluster.AwaitFirstVote();
   auto caller = cluster.Call(0);
   auto call = [&](const replica::RingStamp& ring) {
     auto request = caller->node.listRequest();

@@ -152,6 +152,19 @@ class Cluster {
     }
   }
 
+  // At all nodes.
+  void AwaitEpoch(uint64_t epoch) {
+    RunUntil(loop, [&] {
+      for (uint32_t i = 0; i < nodes_.size(); ++i) {
+        if (!stored.contains(i) || stored[i].epoch() != epoch) return false;
+      }
+      return true;
+    });
+  }
+  // The members take it by themselves, so the ring changes under a test that
+  // does not wait for it.
+  void AwaitFirstVote() { AwaitEpoch(2); }
+
   using ExecutePromise = capnp::RemotePromise<wire::ExecuteReply>;
   ExecutePromise Send(Caller& caller, const std::vector<ClientOperation>& ops,
                       const replica::RequestOptions& options) {
