@@ -129,7 +129,8 @@ TEST_CASE("Watch: its session can be used after 30,000 writers") {
     for (size_t i = 0; watch.ok() && i < sessions.size(); ++i) {
       CHECK(client->bucket("b").reg(key(i)).Write("v").ok());
       const std::string saved = AwaitPromise(sessions[i]);
-      CHECK(saved.size() < 32 << 10);
+      // It also lists the writers that only one of the owners has folded yet.
+      CHECK(saved.size() < replica::kSessionTokenBytesMax);
       CausalSession session = client->NewSession();
       CHECK(session.Restore(saved) == absl::OkStatus());
       CHECK(session.bucket("b").reg(key(i)).Read().value().value == "v");
