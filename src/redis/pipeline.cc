@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <iterator>
 #include <map>
-#include <set>
 #include <tuple>
 #include <utility>
 
@@ -495,58 +494,41 @@ void Pipeline::AddTransaction(std::vector<Step> steps,
   std::vector<Unit> parts = PartsOf(std::move(steps));
   if (guards.empty()) return QueueParts(std::move(parts), head);
 
-  std::set<std::pair<absl::string_view, absl::string_view>> watched;
-  for (const Pieces& guard : guards) {
-    watched.emplace(guard.each.front().call->bucket,
-                    guard.each.front().call->words[1]);
-  }
-  const auto writes_watched = [&](const Unit& part) {
-    return std::ranges::any_of(part.commands, [&](const Command& command) {
-      return Commands().Writes(command.call->words) &&
-             std::ranges::any_of(
-                 Commands().KeysOf(command.call->words),
-                 [&](absl::string_view key) {
-                   return watched.contains({command.call->bucket, key});
-                 });
-    });
-  };
-  const auto guarded_parts =
-      std::stable_partition(parts.begin(), parts.end(), writes_watched) -
-      parts.begin();
-  head->missing = 1;
-  guarded_ = Guarded{head, protocol, std::move(parts), {}};
-  if (guarded_parts > 1) {
-    // Whichever went second could not be taken back, or could lose an update.
-    return GiveUpGuarded(
-        Error("CROSSSLOT the transaction modifies watched keys in multiple "
-              "partitions; use a {tag}; nothing was done"));
-  }
-  const Unit* const first = guarded_parts == 1 || guarded_->parts.size() == 1
-                                ? &guarded_->parts.front()
-                                : nullptr;
-  std::vector<Pieces> outer_guards;
-  for (Pieces& guard : guards) {
+  const auto is_beside = [](const Pieces& guard, const Unit& part) {
     const Piece& piece = guard.each.front();
-    const bool inner =
-        first != nullptr && piece.partition == first->partition &&
-        piece.call->bucket == first->commands.front().call->bucket;
-    (inner ? guarded_->inner_guards : outer_guards).push_back(std::move(guard));
+    return piece.partition == part.partition &&
+           piece.call->bucket == part.commands.front().call->bucket;
+  };
+  const bool writes = std::ranges::any_of(parts, &Unit::is_awaited);
+  const auto decides = [&](const Unit& part) {
+    return (part.is_awaited || (!writes && parts.size() == 1)) &&
+           std::ranges::all_of(guards, [&](const Pieces& guard) {
+             return is_beside(guard, part);
+           });
+  };
+  const bool is_atomic =
+      std::ranges::stable_partition(parts, decides).begin() != parts.begin();
+  head->missing = 1;
+  guarded_ = Guarded{head, protocol, std::move(parts)};
+  if (is_atomic) return RunFirstPart(std::move(guards));
+  if (writes) {
+    // A watched key could change between its check and the write.
+    return GiveUpGuarded(
+        Error("CROSSSLOT the watched keys must be in one partition, and the "
+              "transaction must write to it; give the keys the same {tag}; "
+              "nothing was done"));
   }
-  if (outer_guards.empty()) return RunGuardedPart();
-  for (Unit& unit :
-       UnitsOfGuards(std::move(outer_guards), &Pipeline::RunGuardedPart)) {
-    Queue(std::move(unit));
-  }
+  for (Unit& unit : UnitsOfGuards(std::move(guards))) Queue(std::move(unit));
 }
 
-std::vector<Pipeline::Unit> Pipeline::UnitsOfGuards(std::vector<Pieces> guards,
-                                                    void (Pipeline::*next)()) {
+std::vector<Pipeline::Unit> Pipeline::UnitsOfGuards(
+    std::vector<Pieces> guards) {
   const std::shared_ptr<Slot> slot = NewSlot(guards.front());
   slot->across = Across::kSum;
   slot->missing = guards.size();
-  slot->done = [this, next, count = std::ssize(guards)](std::string unchanged) {
+  slot->done = [this, count = std::ssize(guards)](std::string unchanged) {
     if (IsError(unchanged)) return GiveUpGuarded(std::move(unchanged));
-    NumberIn(unchanged) == count ? (this->*next)()
+    NumberIn(unchanged) == count ? RunOtherParts()
                                  : GiveUpGuarded(NilArray(guarded_->protocol));
   };
   std::vector<Unit> units;
@@ -556,17 +538,15 @@ std::vector<Pipeline::Unit> Pipeline::UnitsOfGuards(std::vector<Pieces> guards,
   return units;
 }
 
-void Pipeline::RunGuardedPart() {
-  if (guarded_->inner_guards.empty()) return RunOtherParts();
+void Pipeline::RunFirstPart(std::vector<Pieces> guards) {
   Unit part = std::move(guarded_->parts.front());
   guarded_->parts.erase(guarded_->parts.begin());
-  std::vector<Command> guards;
-  for (Unit& unit : UnitsOfGuards(std::move(guarded_->inner_guards),
-                                  &Pipeline::RunOtherParts)) {
+  std::vector<Command> checks;
+  for (Unit& unit : UnitsOfGuards(std::move(guards))) {
     part.bytes += unit.bytes;
-    guards.push_back(std::move(unit.commands.front()));
+    checks.push_back(std::move(unit.commands.front()));
   }
-  part.commands.insert(part.commands.begin(), guards.begin(), guards.end());
+  part.commands.insert(part.commands.begin(), checks.begin(), checks.end());
   Queue(std::move(part));
 }
 

@@ -57,8 +57,10 @@ class Pipeline {
   void Add(Step step);
   // Those of one partition are run and written as one, and all are answered in
   // one array. `guards` ask whether a watched key is unchanged: unless all say
-  // so, nothing is run and the answer is nil. One partition runs in one turn
-  // with its guards, and first; all other guards are asked just before.
+  // so, nothing is run and the answer is nil. They run as one with the
+  // commands of their partition, and first. If that is impossible, a
+  // transaction that writes is refused, and otherwise they are asked just
+  // before.
   void AddTransaction(std::vector<Step> steps, std::vector<Pieces> guards,
                       Protocol protocol);
   // Its answer goes to `done`, and not to the client. Requires: not
@@ -147,16 +149,15 @@ class Pipeline {
     std::shared_ptr<Slot> head;  // of its answer
     Protocol protocol = Protocol::kResp2;
     std::vector<Unit> parts;
-    std::vector<Pieces> inner_guards;  // of the first part
   };
 
   // Transactions.
   std::vector<Unit> PartsOf(std::vector<Step> steps);
   void QueueParts(std::vector<Unit> parts, const std::shared_ptr<Slot>& head);
-  // Units for them, which share a slot. `next` runs if all say "unchanged".
-  std::vector<Unit> UnitsOfGuards(std::vector<Pieces> guards,
-                                  void (Pipeline::*next)());
-  void RunGuardedPart();
+  // Units for them, which share a slot. The remaining parts run if all say
+  // "unchanged".
+  std::vector<Unit> UnitsOfGuards(std::vector<Pieces> guards);
+  void RunFirstPart(std::vector<Pieces> guards);
   void RunOtherParts();
   void GiveUpGuarded(std::string answer);
 

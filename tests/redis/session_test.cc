@@ -349,11 +349,9 @@ void WatchKeys(Desk& desk, const std::string& keys) {
 
 TEST_CASE("Session: a watched key is looked at in the turn that changes it") {
   Desk desk;
-  WatchKeys(desk, "a b");
+  WatchKeys(desk, "a");
   desk.Type("multi\nset c 1\nincr a\npublish c m\nexec\nget d\n");
   desk.said.clear();
-  CHECK(desk.InFlight() == "dovetail.unchanged b");
-  desk.Answer('b', {Count(1)});
   CHECK(desk.InFlight() == "dovetail.unchanged a,incr a");
   CHECK(desk.runs.at('a').batch.transaction);
   SUBCASE("it is unchanged") {
@@ -374,14 +372,33 @@ TEST_CASE("Session: a watched key is looked at in the turn that changes it") {
   CHECK(desk.InFlight() == "get d");
 }
 
-TEST_CASE(
-    "Session: watched keys of two partitions cannot be changed together") {
+TEST_CASE("Session: a transaction that cannot keep its WATCH is refused") {
+  const std::pair<const char*, const char*> rows[] = {
+      {"a b", "decr a\nincr b"},
+      {"a b", "set a 1"},
+      {"a", "set b 1"},
+      {"a", "get a\nset b 1"},
+      {"a", "set b 1\nset c 1"}};
+  for (const auto& [watched, commands] : rows) {
+    CAPTURE(std::string(commands));
+    Desk desk;
+    WatchKeys(desk, watched);
+    desk.Type(absl::StrCat("multi\n", commands, "\nexec\nping\n"));
+    CHECK(desk.InFlight() == "");
+    CHECK(absl::StrContains(desk.said, "+QUEUED\r\n-CROSSSLOT"));
+    CHECK(absl::EndsWith(desk.said, "nothing was done\r\n+PONG\r\n"));
+  }
+}
+
+TEST_CASE("Session: a transaction that only reads may watch any keys") {
   Desk desk;
-  WatchKeys(desk, "a b");
-  desk.Type("multi\ndecr a\nincr b\nexec\nping\n");
-  CHECK(desk.InFlight() == "");
-  CHECK(absl::StrContains(desk.said, "+QUEUED\r\n-CROSSSLOT"));
-  CHECK(absl::EndsWith(desk.said, "nothing was done\r\n+PONG\r\n"));
+  WatchKeys(desk, "b");
+  desk.Type("multi\nget a\nexec\n");
+  desk.said.clear();
+  CHECK(desk.InFlight() == "dovetail.unchanged b");
+  desk.Answer('b', {Count(1)});
+  desk.Answer('a', {Bulk("v")});
+  CHECK(desk.said == "*1\r\n$1\r\nv\r\n");
 }
 
 TEST_CASE("Session: who is blocked pops by itself, and not once it has gone") {
