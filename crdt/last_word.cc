@@ -43,6 +43,14 @@ Dot LastWord::id() const {
   return {entry_.actor, kLastWordsFrom + last_};
 }
 
+Delta LastWordAfter(Dot last, const ObjectId& beside) {
+  return {{last.actor, kLastWordsFrom + last.counter, 1},
+          {{{beside.bucket, beside.key, Type::kSet},
+            Path().Element(kLastWordElement),
+            {},
+            {last}}}};
+}
+
 bool HasLastWord(const DotRun& events) {
   return events.last() > kLastWordsFrom;
 }

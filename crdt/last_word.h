@@ -39,6 +39,10 @@ class LastWord {
   uint64_t last_ = 0;
 };
 
+// The last word of a writer whose final event was `last`, for a node that knows
+// that no later one can take effect. `beside` is any object of the partition.
+Delta LastWordAfter(Dot last, const ObjectId& beside);
+
 // Whether the run reaches the numbers of last words.
 bool HasLastWord(const DotRun& events);
 

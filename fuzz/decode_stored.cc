@@ -6,7 +6,7 @@
 
 #include "crdt/check.h"
 #include "fuzz/choices.h"
-#include "replica/conditions/intent.h"
+#include "replica/commands/intent.h"
 #include "replica/edge/pending.h"
 #include "replica/partition/object_codec.h"
 #include "replica/partition/range_progress.h"

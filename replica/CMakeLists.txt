@@ -69,11 +69,12 @@ set(only_for_nodes
   commands/doubts.cc
   commands/grants.cc
   commands/homes.cc
+  commands/intent.cc
+  commands/intent_queues.cc
   commands/lease_times.cc
   commands/working_state.cc
   conditions/batch_planner.cc
   conditions/conditional_writes.cc
-  conditions/intent.cc
   conditions/intent_proposer.cc
   conditions/member_guard.cc
   measure/peer_clocks.cc

@@ -27,7 +27,7 @@ PartitionId PartitionOfHash(const Hash128& hash, uint32_t partitions);
 PartitionId PartitionOf(absl::string_view bucket, absl::string_view key,
                         uint32_t partitions);
 
-// It has the intent record of each partition (conditions/intent.h), and is
+// It has the intent record of each partition (commands/intent.h), and is
 // closed to clients.
 inline constexpr absl::string_view kIntentBucket{"\0intents", 8};
 

@@ -51,7 +51,7 @@ CommandRouter::Job CommandRouter::NewJob(PartitionId partition,
                                          CommandBatch batch) const {
   Job job;
   job.partition = partition;
-  job.options = DefaultsOf(core_, batch.bucket);
+  job.options = CommandDefaultsOf(core_, batch.bucket, partition);
   job.batch = std::move(batch);
   job.batch.answer_bytes_max =
       std::min(job.batch.answer_bytes_max, CommandBatch().answer_bytes_max);
@@ -293,6 +293,12 @@ void CommandRouter::AfterCommit(const std::vector<ClientReply>& written,
   homes_.OnTurnCommitted();
   for (CommandRunner::Done& done : runner_.Finish(written)) {
     Job& job = jobs_.at(done.id);
+    if (done.unrun) {
+      job.batch = *std::move(done.unrun);
+      job.state = Job::State::kWaits;
+      alarms_.Set(done.id, job.patience, core_.steady);
+      continue;
+    }
     job.own_writes = done.own_writes;
     End(done.id, job, std::move(done.answers), core_.identity.self);
   }

@@ -61,7 +61,7 @@ class CommandRouter final : public ShardPart {
 
     PartitionId partition{};
     CommandBatch batch;  // until it runs
-    RequestOptions options;
+    CommandOptions options;
     // A client of this node has asked, or else another node.
     RequestId id{};
     std::optional<NodeId> from;

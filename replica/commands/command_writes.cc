@@ -10,6 +10,7 @@
 #include "crdt/check.h"
 #include "crdt/limits.h"
 #include "crdt/mutate.h"
+#include "replica/commands/intent.h"
 #include "replica/commands/working_state.h"
 
 namespace dovetail::replica {
@@ -78,6 +79,23 @@ size_t BytesOf(const Operation& operation) {
     bytes += PathBytes(element) + kLeafBytes;
   }
   return bytes;
+}
+
+size_t BytesOf(absl::Span<const Operation> operations) {
+  size_t bytes = 0;
+  for (const Operation& operation : operations) bytes += BytesOf(operation);
+  return bytes;
+}
+
+absl::StatusOr<bool> IsTooLargeForIntent(absl::Span<const Operation> operations,
+                                         ObjectRows& rows) {
+  for (const Operation& operation : operations) {
+    if (operation.verb != crdt::Verb::kDelete) continue;
+    DOVETAIL_ASSIGN_OR_RETURN(const ObjectRows::Expiring object,
+                              rows.ExpiryOf(operation.object));
+    if (object.visible > crdt::kDotsPerClearDelta) return true;
+  }
+  return BytesOf(operations) > kIntentDeltaBytesMax;
 }
 
 absl::StatusOr<std::list<WriteRequest>> CutIntoWrites(

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "absl/types/span.h"
 #include "crdt/limits.h"
 #include "crdt/operation.h"
 #include "replica/partition/object_rows.h"
@@ -18,6 +19,11 @@ inline constexpr size_t kWriteBytesMax = crdt::kDeltaBytesMax / 6 * 5;
 
 // About what it takes in a delta, if it is no delete.
 size_t BytesOf(const crdt::Operation& operation);
+size_t BytesOf(absl::Span<const crdt::Operation> operations);
+
+// Whether they are too many bytes for an intent, or delete a large object.
+absl::StatusOr<bool> IsTooLargeForIntent(
+    absl::Span<const crdt::Operation> operations, ObjectRows& rows);
 
 // Mostly one. The delete of an object that takes several deltas is a write of
 // its own; what came before it in that object is left out. Beside `one_delta`

@@ -362,9 +362,12 @@ uint32_t Homes::CountCopies(PartitionId partition,
   for (const NodeId node : core_.placement.Owners(partition)) {
     if (node == core_.identity.self || !core_.peers.IsUp(node)) continue;
     const crdt::EventSet& has = home.peers[node].has;
-    if (std::ranges::all_of(events, [&](const crdt::DotRun& run) {
-          return has.ContainsRun(run);
-        })) {
+    const auto has_run = [&](const crdt::DotRun& run) {
+      return has.ContainsRun(run);
+    };
+    // A fold may have replaced the events of an intent.
+    if (std::ranges::all_of(events, has_run) ||
+        core_.Get(partition).applied().compact().IsSubsetOf(has)) {
       ++copies;
     } else {
       to_call_.insert(partition);

@@ -203,6 +203,7 @@ absl::StatusOr<crdt::Objects::Outline> WorkingState::OutlineOf(
   if (changed == changed_.end()) {
     DOVETAIL_ASSIGN_OR_RETURN(const ObjectRows::Expiring stored,
                               rows_.ExpiryOf(object));
+    has_met_expired_ |= crdt::HasExpired(stored.expires_ms(), now_ms_);
     // Its header has been decoded, and that of a string has its text.
     const bool text = object.type == crdt::Type::kString && stored.visible > 0;
     DOVETAIL_RETURN_IF_ERROR(text ? Get(object, Path()).status()

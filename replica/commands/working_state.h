@@ -59,6 +59,8 @@ class WorkingState final : public crdt::Objects {
   // A call has failed because the order of an object is being made anew. It has
   // done a step of that, so it is to be tried again in the next turn.
   bool lacks_order() const { return lacks_order_; }
+  // Whether it was asked about a stored object that has expired.
+  bool has_met_expired() const { return has_met_expired_; }
 
   absl::StatusOr<uint64_t> RankOf(const crdt::ObjectId& object,
                                   absl::string_view order_key) override;
@@ -116,6 +118,7 @@ class WorkingState final : public crdt::Objects {
   const absl::FunctionRef<uint32_t()> count_copies_;
   std::map<crdt::ObjectId, Order> orders_;
   bool lacks_order_ = false;
+  bool has_met_expired_ = false;
   std::map<crdt::ObjectId, Changed> changed_;
   uint64_t next_event_ = 1;
   size_t work_ = 0;

@@ -1,6 +1,7 @@
 #include "replica/conditions/batch_planner.h"
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -9,7 +10,7 @@
 #include "crdt/hooks.h"
 #include "crdt/limits.h"
 #include "crdt/wide_leaf.h"
-#include "replica/conditions/intent.h"
+#include "replica/commands/intent.h"
 #include "replica/conditions/member_guard.h"
 #include "replica/partition/documents.h"
 #include "replica/partition/schema_guard.h"
@@ -21,7 +22,7 @@ namespace {
 
 // The head of a wide counter hides the entries of sessions, so each addition
 // would begin another. This shows `actor`'s in place of the total, where the
-// batch only adds.
+// batch only adds or sets a TTL.
 class OwnEntryView final : public crdt::StateView {
  public:
   OwnEntryView(ObjectRows& rows, crdt::ActorId actor,
@@ -32,7 +33,7 @@ class OwnEntryView final : public crdt::StateView {
                                  const crdt::Path& path) override {
     const auto only_adds = [&](const crdt::Operation& one) {
       return one.object != object || one.verb == crdt::Verb::kAdd ||
-             crdt::IsCondition(one.verb);
+             crdt::IsCondition(one.verb) || crdt::SetsExpiry(one.verb);
     };
     absl::StatusOr<crdt::Leaf> leaf = rows_.Get(object, path);
     if (!leaf.ok() || crdt::TotalOf(*leaf) == nullptr ||
@@ -59,6 +60,16 @@ class OwnEntryView final : public crdt::StateView {
   const crdt::ActorId actor_;
   const absl::Span<const crdt::Operation> operations_;
 };
+
+void NoteExtendedEntries(const crdt::Delta& delta,
+                         std::set<crdt::Dot>& entries) {
+  for (const crdt::DeltaLeaf& leaf : delta.leaves) {
+    for (const auto& [dot, payload] : leaf.store.entries()) {
+      if (dot.actor == delta.events.actor && !delta.events.Contains(dot))
+        entries.insert(dot);
+    }
+  }
+}
 
 MutateOutcome OutcomeOf(const crdt::SessionDelta& built) {
   MutateOutcome outcome;
@@ -307,9 +318,13 @@ absl::StatusOr<crdt::SessionDelta> BatchPlanner::Build(
   if (times_ahead) builder.SetTimesAhead();
   crdt::SessionDelta built;
   for (const crdt::Operation& operation : operations) {
-    // Beside a condition, a clear that needs several deltas fails.
     DOVETAIL_ASSIGN_OR_RETURN(const crdt::MutationOutcome added,
                               builder.Add(operation));
+    if (added.more) {
+      return absl::ResourceExhaustedError(
+          absl::StrCat("a clear of more than ", crdt::kDotsPerClearDelta,
+                       " elements cannot be atomic (kDotsPerClearDelta)"));
+    }
     built.not_observed.push_back(added.not_observed);
   }
   built.edits = builder.edits();
@@ -372,8 +387,10 @@ absl::Status BatchPlanner::Add(const crdt::Delta& delta, std::string encoded) {
     is_closed_ |= !joined.ok();
     DOVETAIL_RETURN_IF_ERROR(joined);
   }
-  if (delta.events.actor == next_event_.actor)
+  if (delta.events.actor == next_event_.actor) {
     next_event_.counter += delta.events.count;
+    NoteExtendedEntries(delta, partition_.entries().proposed);
+  }
   events_.InsertRun(delta.events);
   bytes_ += kLengthBytes + encoded.size();
   deltas_.push_back(std::move(encoded));

@@ -1,6 +1,7 @@
-// Checks conditional batches and builds their deltas, for one intent. Each sees
-// the effects of those before it: while a planner lives, the partition's rows
-// show its deltas, and nothing else may use the shard's rows.
+// Checks conditional batches and builds their deltas, and those of Redis
+// commands, for one intent. Each sees the effects of those before it: while a
+// planner lives, the partition's rows show its deltas, and nothing else may use
+// the shard's rows.
 //
 // The deltas have the events of a session, the client's or the leaseholder's
 // own. Whoever applies them later therefore applies the same, and only once.
@@ -15,12 +16,13 @@
 #include "absl/functional/function_ref.h"
 #include "absl/status/statusor.h"
 #include "absl/types/span.h"
+#include "replica/commands/intent_queues.h"
 #include "replica/partition/partition.h"
 #include "replica/request.h"
 
 namespace dovetail::replica {
 
-class BatchPlanner {
+class BatchPlanner final : public IntentBuilder {
  public:
   using Stamp = absl::FunctionRef<crdt::Timestamp(crdt::Timestamp)>;
 
@@ -29,14 +31,17 @@ class BatchPlanner {
                Stamp stamp);
   BatchPlanner(const BatchPlanner&) = delete;
   BatchPlanner& operator=(const BatchPlanner&) = delete;
-  ~BatchPlanner();
+  ~BatchPlanner() override;
 
   // Nullopt: it and all later ones must wait for the next intent. Errors: of
   // member_guard.h and crdt::CheckConditions, and as of Partition::Mutate and
   // MutateOnce.
-  absl::StatusOr<std::optional<MutateOutcome>> Plan(const WriteRequest& write);
+  absl::StatusOr<std::optional<MutateOutcome>> Plan(
+      const WriteRequest& write) override;
   // Also those that remove what has expired, and that set default TTLs.
   std::vector<std::string>& deltas() { return deltas_; }
+  bool is_open() const override { return !is_closed_; }
+  bool is_empty() const override { return deltas_.empty(); }
 
  private:
   class PlannedCorrections;

@@ -6,11 +6,9 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_join.h"
 #include "crdt/hooks.h"
 #include "replica/hash.h"
 #include "replica/store/keys.h"
-#include "replica/store/removals.h"
 
 namespace dovetail::replica {
 namespace {
@@ -22,25 +20,6 @@ constexpr absl::Duration kHopPause = absl::Milliseconds(250);
 // The first owner, or the last leaseholder, tidies first. The others follow one
 // by one.
 constexpr absl::Duration kTidyAfter = absl::Seconds(2);
-
-// Otherwise the lane would wait for a majority that cannot store the batch.
-absl::Status CheckRoomAtMajority(const ShardCore& core, PartitionId partition,
-                                 const WriteRequest& write) {
-  const SpaceUse use = SpaceUseOf(write.operations);
-  const absl::Span<const NodeId> owners = core.placement.Owners(partition);
-  std::vector<std::string> full;
-  for (const NodeId owner : owners) {
-    // Only of this node is it known whether even removals are refused.
-    if (owner == core.identity.self ? !core.RoomOnDisk(use).ok()
-                                    : core.disk.AdmittedAt(owner) > use)
-      full.push_back(core.placement.NameOf(owner));
-  }
-  if (2 * full.size() < owners.size()) return absl::OkStatus();
-  return absl::ResourceExhaustedError(absl::StrCat(
-      "a conditional batch needs a majority of replicas, but the disk is full "
-      "on ",
-      absl::StrJoin(full, ", "), "; nothing was written"));
-}
 
 }  // namespace
 
@@ -104,6 +83,11 @@ void ConditionalWrites::Enqueue(ClientRequest request, PartitionId partition) {
 }
 
 void ConditionalWrites::BeforeCommit(const std::set<PartitionId>& changed) {
+  for (const PartitionId partition :
+       setup_.commands.queues().TakeNewlyWaiting()) {
+    LaneOf(partition);
+    due_.insert(partition);
+  }
   if (lanes_.empty() && homeless_.empty()) return due_.clear();
   due_.insert(changed.begin(), changed.end());
   for (const PartitionId partition : std::exchange(due_, {})) LookAt(partition);
@@ -161,6 +145,13 @@ size_t ConditionalWrites::in_flight() const {
   return count;
 }
 
+absl::StatusOr<std::set<crdt::ObjectId>> ConditionalWrites::FindPendingObjects(
+    PartitionId partition) {
+  if (!lanes_.contains(partition) && !changed_at_.contains(partition))
+    return std::set<crdt::ObjectId>();  // it has no record
+  return LaneOf(partition).FindPendingObjects();
+}
+
 absl::Status ConditionalWrites::FindRecords() {
   const KeyRange records = IndexRange(std::string(kIntentBucket), "");
   return core_.storage.Scan(
@@ -206,9 +197,11 @@ void ConditionalWrites::TidyIfDue(PartitionId partition) {
   const auto rank =
       std::ranges::find(owners, core_.identity.self) - owners.begin();
   if (age < kTidyAfter || rank == std::ssize(owners)) return;
-  const auto home = setup_.homes.Find(
-      partition,
-      {/*strict=*/true, std::nullopt, age < (3 + rank) * kTidyAfter});
+  // A leaseholder must not give way for this, as it may for a request.
+  const bool may_pass = age < (3 + rank) * kTidyAfter &&
+                        !setup_.homes.Serves(partition, /*strict=*/true);
+  const auto home =
+      setup_.homes.Find(partition, {/*strict=*/true, std::nullopt, may_pass});
   if (!home.ok() || *home != core_.identity.self) return;
   changed_at->second = core_.steady;
   lane.Tidy();

@@ -3,9 +3,9 @@
 // replica/conditions/.
 //
 // It also tidies up. An intent that nothing has replaced for a while is
-// completed or dropped, and replaced by an empty one. So the write of a failed
-// leaseholder does not take effect days later, and no deleted value stays
-// there.
+// completed or dropped, and replaced by an empty one. So is that of a
+// leaseholder that is gone. Its last write therefore does not take effect days
+// later, and no deleted value stays there.
 #ifndef DOVETAIL_REPLICA_CONDITIONS_CONDITIONAL_WRITES_H_
 #define DOVETAIL_REPLICA_CONDITIONS_CONDITIONAL_WRITES_H_
 
@@ -48,7 +48,14 @@ class ConditionalWrites final : public ShardPart {
     return !std::exchange(was_asked_, false) && in_flight() == 0;
   }
 
+  // As IntentProposer::FindPendingObjects.
+  absl::StatusOr<std::set<crdt::ObjectId>> FindPendingObjects(
+      PartitionId partition);
+
   void Round(Now now) override;
+  void OnPeerDown(NodeId /*peer*/, Now /*now*/) override {
+    has_found_records_ = false;
+  }
   void OnTimers(Now now) override;
   void OnTurnFailed(const FailedTurn& why) override;
   absl::Duration next_deadline() const override {

@@ -4,12 +4,11 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "absl/strings/strip.h"
 #include "crdt/check.h"
 #include "crdt/codec.h"
 #include "crdt/hooks.h"
+#include "crdt/last_word.h"
 #include "replica/causality/fold.h"
-#include "replica/conditions/batch_planner.h"
 #include "replica/hash.h"
 #include "replica/maybe.h"
 #include "replica/shard/request_owner.h"
@@ -27,8 +26,13 @@ size_t EncodedBytesOf(const crdt::EventSet& events) {
   return bytes.size();
 }
 
-// The events of an intent that was given up must never be used again.
-crdt::ActorId NewWriterFor(PartitionId partition, const IntentBallot& ballot) {
+// The low bits of a ballot's sequence count the intents since its `verify`.
+constexpr uint64_t kSinceVerify = UINT32_MAX;
+
+// The events of an intent that was given up must never be used again, so each
+// `verify` has its own.
+crdt::ActorId WriterOf(PartitionId partition, IntentBallot ballot) {
+  ballot.sequence &= ~kSinceVerify;
   return crdt::MakeActorId(
       crdt::ActorKind::kSession,
       HashBytes(absl::StrCat(Index(partition), Intent{ballot}.Encode())).low);
@@ -57,8 +61,27 @@ IntentProposer::IntentProposer(const Setup& setup, PartitionId partition)
 absl::StatusOr<bool> IntentProposer::IsUnfinished() {
   DOVETAIL_ASSIGN_OR_RETURN(const std::vector<StoredIntent> stored,
                             ReadIntents(partition().rows().objects(), record_));
-  return stored.size() > 1 ||
+  return stored.size() > 1 || IsProposerGone(stored) ||
          (!stored.empty() && !stored.back().intent.deltas.empty());
+}
+
+bool IntentProposer::IsProposerGone(
+    const std::vector<StoredIntent>& stored) const {
+  if (stored.empty() ||
+      DOVETAIL_MUTANT("conditions: a lost proposer is not outbid"))
+    return false;
+  const Term& term = stored.back().intent.ballot.term;
+  const auto peer = core_.peers.linked().find(term.node);
+  return term.process != core_.identity.actor &&
+         (peer == core_.peers.linked().end() || peer->second != term.process);
+}
+
+absl::StatusOr<std::set<crdt::ObjectId>> IntentProposer::FindPendingObjects() {
+  DOVETAIL_ASSIGN_OR_RETURN(const std::vector<StoredIntent> stored,
+                            ReadIntents(partition().rows().objects(), record_));
+  if (IsProposerGone(stored))
+    return absl::UnavailableError("the last leaseholder is not outbid yet");
+  return PendingObjects(stored, partition().applied());
 }
 
 std::deque<HeldBatch> IntentProposer::Advance() {
@@ -75,12 +98,16 @@ std::deque<HeldBatch> IntentProposer::Advance() {
       Abort(Unconfirmed(), /*in_doubt=*/true);
     }
   }
-  if (step_ != Step::kNone || (queue_.empty() && !wants_tidy_)) return {};
+  if (step_ != Step::kNone ||
+      (queue_.empty() && !wants_tidy_ && !HasCommands()))
+    return {};
   if (!setup_.homes.Serves(partition_, /*strict=*/true)) {
     wants_tidy_ = false;
+    setup_.commands.ResumeWaiting(partition_);
     return std::exchange(queue_, {});
   }
   if (const absl::Status begun = Begin(); !begun.ok()) {
+    setup_.commands.FailWaiting(partition_, begun);
     Abort(begun, /*in_doubt=*/false);
     for (const HeldBatch& batch : std::exchange(queue_, {}))
       core_.Reply(batch.request.id, begun);
@@ -100,21 +127,27 @@ absl::Status IntentProposer::Begin() {
   };
   if (ballot_.term != setup_.homes.TermOf(partition_) ||
       std::ranges::any_of(*stored, is_newer) ||
-      EncodedBytesOf(events) > kIntentEventBytesMax) {
-    Verify(*stored);
-    return absl::OkStatus();
-  }
+      EncodedBytesOf(events) > kIntentEventBytesMax)
+    return Verify(*stored);
+  // It outbids for good what a predecessor has left unconfirmed, and tells the
+  // owners who may hold such an intent from now on.
+  const bool needs_first_intent =
+      HasCommands() && !setup_.commands.queues().IsRecovered(partition_);
   PlanQueued();
-  if (std::exchange(wants_tidy_, false) || !deltas_.empty())
+  if (std::exchange(wants_tidy_, false) || needs_first_intent ||
+      (!deltas_.empty() && !planned_.empty()))
     return Propose(std::move(events));
-  Await(Step::kPropose, {});
+  // The deltas of commands are as durable as their database asks for.
+  if (!deltas_.empty()) return Propose(std::move(events), Durability::kWal);
+  setup_.commands.ResumeWaiting(partition_);
+  if (!planned_.empty()) Await(Step::kPropose, {});
   return absl::OkStatus();
 }
 
-void IntentProposer::Verify(const std::vector<StoredIntent>& stored) {
+absl::Status IntentProposer::Verify(const std::vector<StoredIntent>& stored) {
   ballot_ = {core_.placement.epoch(), setup_.homes.TermOf(partition_),
-             ballot_.sequence + 1};
-  next_event_ = {NewWriterFor(partition_, ballot_), 1};
+             (ballot_.sequence | kSinceVerify) + 1};
+  next_event_ = {WriterOf(partition_, ballot_), 1};
   found_.clear();
   for (const auto& [dot, intent] : stored) {
     found_.push_back(dot);
@@ -128,17 +161,62 @@ void IntentProposer::Verify(const std::vector<StoredIntent>& stored) {
   }
   if (DOVETAIL_MUTANT("conditions: a successor ignores the intent"))
     deltas_.clear();
+  DOVETAIL_MARK_IF("conditions: a successor completes an intent",
+                   !deltas_.empty());
+  DOVETAIL_RETURN_IF_ERROR(AddLastWords(stored));
   Await(Step::kVerify, {});
+  return absl::OkStatus();
+}
+
+// Once the next intent is confirmed, no further delta of theirs can be.
+absl::Status IntentProposer::AddLastWords(
+    const std::vector<StoredIntent>& stored) {
+  crdt::EventSet completed;
+  for (const std::string& encoded : deltas_) {
+    DOVETAIL_ASSIGN_OR_RETURN(const crdt::Delta delta,
+                              crdt::Delta::Decode(encoded));
+    completed.InsertRun(delta.events);
+  }
+  for (const StoredIntent& one : stored) {
+    const crdt::ActorId writer = WriterOf(partition_, one.intent.ballot);
+    DOVETAIL_ASSIGN_OR_RETURN(crdt::EventSet events,
+                              partition().applied().AllOf(writer));
+    events.UnionWith(completed.OfActor(writer));
+    std::optional<crdt::DotRun> last;
+    events.ForEachRun([&last](const crdt::DotRun& run) {
+      last = run;
+      return true;
+    });
+    if (!last || crdt::HasLastWord(*last) ||
+        DOVETAIL_MUTANT("conditions: a writer never ends"))
+      continue;
+    const crdt::Delta word =
+        crdt::LastWordAfter({writer, last->last()}, record_);
+    completed.InsertRun(word.events);
+    deltas_.push_back(word.Encode());
+  }
+  return absl::OkStatus();
+}
+
+crdt::Timestamp IntentProposer::Stamp(crdt::Timestamp observed) {
+  const uint64_t wall_ms = core_.time.wall_ms;
+  if (!core_.clock.Receive(observed, wall_ms)) ++core_.stats.clock_refusals;
+  return core_.clock.Next(wall_ms);
 }
 
 void IntentProposer::PlanQueued() {
-  const uint64_t wall_ms = core_.time.wall_ms;
-  const auto stamp = [&](crdt::Timestamp observed) {
-    if (!core_.clock.Receive(observed, wall_ms)) ++core_.stats.clock_refusals;
-    return core_.clock.Next(wall_ms);
-  };
+  const auto stamp = std::bind_front(&IntentProposer::Stamp, this);
   BatchPlanner planner(partition(), next_event_,
                        core_.ExpiryClockOf(partition_), stamp);
+  // Either kind could fill every intent.
+  commands_go_first_ = !commands_go_first_;
+  if (!commands_go_first_) PlanBatches(planner);
+  setup_.commands.PlanWaiting(partition_, planner);
+  if (commands_go_first_) PlanBatches(planner);
+  deltas_ = std::move(planner.deltas());
+}
+
+void IntentProposer::PlanBatches(BatchPlanner& planner) {
   for (; !queue_.empty() && planned_.size() < kBatchesPerIntentMax;
        queue_.pop_front()) {
     HeldBatch& batch = queue_.front();
@@ -149,7 +227,7 @@ void IntentProposer::PlanQueued() {
       core_.Reply(batch.request.id, admitted);
       continue;
     }
-    if (batch.write().session) stamp(batch.write().session->stamp);
+    if (batch.write().session) Stamp(batch.write().session->stamp);
     auto outcome = planner.Plan(batch.write());
     if (outcome.ok() && !*outcome) break;
     if (outcome.ok()) {
@@ -159,10 +237,10 @@ void IntentProposer::PlanQueued() {
     }
   }
   DOVETAIL_MARK_IF("conditions: batches share an intent", planned_.size() > 1);
-  deltas_ = std::move(planner.deltas());
 }
 
-absl::Status IntentProposer::Propose(crdt::EventSet events) {
+absl::Status IntentProposer::Propose(crdt::EventSet events,
+                                     Durability durability) {
   DOVETAIL_ASSIGN_OR_RETURN(const std::vector<StoredIntent> stored,
                             ReadIntents(partition().rows().objects(), record_));
   ++ballot_.sequence;
@@ -176,11 +254,11 @@ absl::Status IntentProposer::Propose(crdt::EventSet events) {
   RequestOptions options;
   options.write = Level::Quorum();
   options.quorums = Quorums::kStrict;
-  options.durability = Durability::kFsync;
+  options.durability = durability;
   options.timeout = core_.options.request_timeout_default;
-  intent_write_ = RequestOf(RequestOwner::kIntents,
-                            uint64_t{Index(partition_)} << 32 |
-                                static_cast<uint32_t>(ballot_.sequence));
+  intent_write_ =
+      RequestOf(RequestOwner::kIntents,
+                uint64_t{Index(partition_)} << 32 | ++intents_written_);
   const crdt::Dot before = partition().last_minted();
   setup_.writes.Start(*intent_write_, options, partition_,
                       {{WriteOfIntent(record_, {ballot_, events, deltas_},
@@ -194,9 +272,7 @@ absl::Status IntentProposer::Propose(crdt::EventSet events) {
 
 absl::Status IntentProposer::OnConfirmed() {
   confirmed_ = std::move(at_mark_);
-  intent_write_.reset();
   if (step_ == Step::kVerify && !deltas_.empty()) {
-    DOVETAIL_MARK("conditions: a successor completes an intent");
     if (!DOVETAIL_MUTANT("conditions: an intent is completed as it is"))
       return Propose({});
     return Apply();
@@ -206,7 +282,8 @@ absl::Status IntentProposer::OnConfirmed() {
   return absl::OkStatus();
 }
 
-absl::Status IntentProposer::Apply() {
+absl::StatusOr<crdt::EventSet> IntentProposer::ApplyDeltas() {
+  const crdt::EventSet of_commands = setup_.commands.ProposedEvents(partition_);
   crdt::EventSet events;
   for (const std::string& encoded : std::exchange(deltas_, {})) {
     DOVETAIL_ASSIGN_OR_RETURN(const crdt::Delta delta,
@@ -216,8 +293,9 @@ absl::Status IntentProposer::Apply() {
       return it.outcome.ok() && it.outcome->minted &&
              it.outcome->minted->events == delta.events;
     });
+    const bool is_command = of_commands.ContainsRun(delta.events);
     // Its client has used the operation ID for another write meanwhile.
-    if (absl::IsInvalidArgument(applied.status())) {
+    if (absl::IsInvalidArgument(applied.status()) && !is_command) {
       if (batch != planned_.end()) batch->outcome = applied.status();
       continue;
     }
@@ -228,13 +306,23 @@ absl::Status IntentProposer::Apply() {
                   delta.events.first, delta.events.count,
                   *applied == ApplyOutcome::kDuplicate ? 1u : 0u);
     events.InsertRun(delta.events);
-    if (batch != planned_.end()) {
+    if (batch != planned_.end() || is_command) {  // it replicates as a write
       ++core_.stats.operations_minted;
       continue;
     }
     for (const NodeId owner : core_.OtherOwners(partition_))
       core_.Send(owner, partition_, Replicate{encoded, false});
   }
+  return events;
+}
+
+absl::Status IntentProposer::Apply() {
+  DOVETAIL_ASSIGN_OR_RETURN(crdt::EventSet events, ApplyDeltas());
+  EntryNotes& entries = partition().entries();
+  entries.decided = {next_event_.actor, 1, next_event_.counter - 1};
+  entries.proposed.clear();
+  if (std::exchange(intent_write_, std::nullopt))
+    setup_.commands.OnIntentApplied(partition_, ballot_.term);
   for (auto& [batch, outcome] : std::exchange(planned_, {})) {
     const ClientRequest request = batch.Release(core_.steady);
     if (!outcome.ok()) {
@@ -280,19 +368,19 @@ absl::Status IntentProposer::Unconfirmed() const {
 void IntentProposer::Fail(const Planned& planned, const absl::Status& why,
                           bool in_doubt) {
   const bool writes = planned.outcome.ok() && planned.outcome->minted;
-  const bool maybe = writes && (in_doubt || planned.outcome->duplicate);
-  absl::string_view cause = why.message();
-  absl::ConsumeSuffix(&cause, "; nothing was written");
-  const absl::Status error(
-      why.code(),
-      absl::StrCat(cause, maybe ? "; the write may still take effect"
-                                : "; nothing was written"));
-  core_.Reply(planned.batch.request.id, maybe ? MarkMaybe(error) : error);
+  core_.Reply(
+      planned.batch.request.id,
+      IntentError(why, writes && (in_doubt || planned.outcome->duplicate)));
 }
 
 void IntentProposer::Abort(const absl::Status& why, bool in_doubt) {
   for (const Planned& planned : std::exchange(planned_, {}))
     Fail(planned, why, in_doubt);
+  // If `apply` fails, the rows may lack what the intent has decided.
+  setup_.commands.OnIntentAborted(partition_, why,
+                                  in_doubt || step_ == Step::kApply);
+  partition().entries().decided = {};
+  partition().entries().proposed.clear();
   deltas_.clear();
   intent_write_.reset();
   wants_tidy_ = false;
@@ -320,6 +408,8 @@ void IntentProposer::Expire() {
 void IntentProposer::OnIntentWritten(RequestId id, const absl::Status& status) {
   if (id != intent_write_ || status.ok() || MayHaveTakenEffect(status)) return;
   const bool has_batches = !planned_.empty();
+  if (!setup_.commands.queues().IsRecovered(partition_))
+    setup_.commands.FailWaiting(partition_, status);
   Abort(status, /*in_doubt=*/false);
   if (has_batches) return;
   // These would wait for a predecessor's intent that cannot be completed here.

@@ -1,15 +1,20 @@
-// The conditional batches of one partition, at its leaseholder. As in
-// Multi-Paxos, nothing is applied before a majority has it as an intent. Each
-// step ends when a majority confirms the term and the step's events (homes.h):
+// The conditional batches and the linearizable Redis writes of one partition,
+// at its leaseholder. As in Multi-Paxos, nothing is applied before a majority
+// has it as an intent. Each step ends when a majority confirms the term and the
+// step's events (homes.h):
 //
 //   verify   In a new term, or after a failure. Then the greatest intent that
 //            was here before is proposed again if its events are here too. All
 //            others, and one that lacks events, were never confirmed.
-//   propose  Checks the waiting batches and writes their deltas as one intent.
-//            Failed conditions are answered when this ends.
-//   apply    Applies the deltas. Each batch is answered at its own W.
+//   propose  Plans the waiting batches and commands, and writes their deltas as
+//            one intent. Failed conditions are answered when this ends.
+//   apply    Applies the deltas. Each write is answered at its own W.
 //
 // The next intent replaces this one, so it waits for the end of `apply`.
+//
+// Each `verify` begins a new writer for the deltas, and the next intent holds
+// the last word (crdt/last_word.h) of the one before. Otherwise its counter
+// entries would stay after they were reset.
 #ifndef DOVETAIL_REPLICA_CONDITIONS_INTENT_PROPOSER_H_
 #define DOVETAIL_REPLICA_CONDITIONS_INTENT_PROPOSER_H_
 
@@ -17,13 +22,16 @@
 #include <deque>
 #include <functional>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
+#include "replica/commands/command_runner.h"
 #include "replica/commands/homes.h"
-#include "replica/conditions/intent.h"
+#include "replica/commands/intent.h"
+#include "replica/conditions/batch_planner.h"
 #include "replica/requests/write_coordinator.h"
 #include "replica/shard/shard_core.h"
 
@@ -49,6 +57,7 @@ class IntentProposer {
     ShardCore& core;
     Homes& homes;
     WriteCoordinator& writes;
+    CommandRunner& commands;
     // As for a peer's delta.
     std::function<absl::StatusOr<ApplyOutcome>(PartitionId, const crdt::Delta&,
                                                absl::string_view)>
@@ -57,8 +66,11 @@ class IntentProposer {
   IntentProposer(const Setup& setup, PartitionId partition);
 
   void Add(HeldBatch batch) { queue_.push_back(std::move(batch)); }
-  // Whether the record holds more than one empty intent.
+  // Whether the record holds more than one empty intent, or its proposer is out
+  // of reach: that may hold a later one, which nothing has outbid.
   absl::StatusOr<bool> IsUnfinished();
+  // The objects that an intent may still write. Errors: Unavailable if any may.
+  absl::StatusOr<std::set<crdt::ObjectId>> FindPendingObjects();
   // Completes or drops those, also if no batch comes.
   void Tidy() { wants_tidy_ = true; }
 
@@ -84,11 +96,20 @@ class IntentProposer {
   };
 
   Partition& partition() const { return core_.Get(partition_); }
+  bool HasCommands() const {
+    return !setup_.commands.queues().waiting(partition_).empty();
+  }
+  bool IsProposerGone(const std::vector<StoredIntent>& stored) const;
   absl::Status Begin();
-  void Verify(const std::vector<StoredIntent>& stored);
+  absl::Status Verify(const std::vector<StoredIntent>& stored);
+  absl::Status AddLastWords(const std::vector<StoredIntent>& stored);
   void PlanQueued();
-  absl::Status Propose(crdt::EventSet events);
+  void PlanBatches(BatchPlanner& planner);
+  absl::Status Propose(crdt::EventSet events,
+                       Durability durability = Durability::kFsync);
   absl::Status Apply();
+  absl::StatusOr<crdt::EventSet> ApplyDeltas();
+  crdt::Timestamp Stamp(crdt::Timestamp observed);
   absl::Status OnConfirmed();
   void Await(Step step, crdt::EventSet events);
   void EndCycle();
@@ -104,6 +125,7 @@ class IntentProposer {
 
   std::deque<HeldBatch> queue_;
   bool wants_tidy_ = false;
+  bool commands_go_first_ = false;
 
   // Since the last `verify`; without a term it needs another.
   IntentBallot ballot_;
@@ -116,6 +138,7 @@ class IntentProposer {
   crdt::EventSet at_mark_;  // E
   absl::Duration deadline_;
   bool began_in_turn_ = false;
+  uint32_t intents_written_ = 0;
   std::optional<RequestId> intent_write_;
   std::vector<std::string> deltas_;
   std::vector<Planned> planned_;

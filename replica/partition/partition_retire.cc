@@ -67,12 +67,19 @@ bool IsOfNode(crdt::Dot entry) {
 
 }  // namespace
 
+bool EntryNotes::IsOver(crdt::Dot entry, const Coverage& applied) const {
+  if (IsOfNode(entry)) return over.contains(entry.actor);
+  if (decided.Contains(entry) && applied.Covers(decided)) {
+    return !proposed.contains(entry) ||
+           DOVETAIL_MUTANT("retire: an entry that an intent adds to");
+  }
+  const absl::StatusOr<crdt::EventSet> events = applied.AllOf(entry.actor);
+  return events.ok() && crdt::HasEnded(entry, *events);
+}
+
 bool Partition::IsOver(crdt::Dot entry) const {
   // While rows are on their way they may show less than E says.
-  if (repair_.lacks_rows()) return false;
-  if (IsOfNode(entry)) return entries_.over.contains(entry.actor);
-  const absl::StatusOr<crdt::EventSet> events = applied().AllOf(entry.actor);
-  return events.ok() && crdt::HasEnded(entry, *events);
+  return !repair_.lacks_rows() && entries_.IsOver(entry, applied());
 }
 
 void PartitionRows::NoteReset(const crdt::ObjectId& object,

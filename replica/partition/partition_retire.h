@@ -16,6 +16,7 @@
 #include "crdt/leaf.h"
 #include "crdt/path.h"
 #include "crdt/type.h"
+#include "replica/partition/coverage.h"
 #include "replica/partition/mutation.h"
 
 namespace dovetail::replica {
@@ -37,9 +38,17 @@ struct EntryNotes {
   // Processes of nodes that have ended, of which all that exists is here
   // (roll_call.h).
   std::set<crdt::ActorId> over;
+  // The events that this process's intents have applied under their current
+  // writer, and those of its entries that the pending intent adds to. Nobody
+  // else can add to them (conditions/intent_proposer.h).
+  crdt::DotRun decided = {};
+  std::set<crdt::Dot> proposed = {};
   // Keys of rows that were left with a wholly reset entry; in a wide leaf, of
   // spans of its entries.
   std::vector<std::string> reset_rows;
+
+  // Whether `applied` has all that was ever added to the entry, for good.
+  bool IsOver(crdt::Dot entry, const Coverage& applied) const;
 };
 
 // A row that keeps such entries, since nobody here knows whether these writers

@@ -238,13 +238,16 @@ void Reaper::OnReplies(const std::vector<ClientReply>& replies) {
   }
 }
 
-void Reaper::OnAnswer(const Answer& answer, Now now) {
+void Reaper::OnAnswer(const Answer& answer, const Objects& pending, Now now) {
   DOVETAIL_CHECK(busy_.contains(answer.object));
   const Question asked = busy_.extract(answer.object).mapped();
   Partition& partition = core_.Get(answer.partition);
   if (!answer.expires_ms || !IsMine(partition) ||
       !partition.applied().Covers(*asked.backlog))
     return;
+  if ((!pending.ok() || pending->contains(answer.object)) &&
+      !DOVETAIL_MUTANT("reaper: does not wait for an intent"))
+    return partition.Note(pending.status());
   // Both what a quorum holds and what is here, which is what is removed; of a
   // moment ago and of now.
   const uint64_t until_ms = UntilMs(answer.partition, now);
@@ -275,8 +278,12 @@ void Reaper::OnAnswer(const Answer& answer, Now now) {
 }
 
 void Reaper::OnTimers(Now now) {
-  for (const Answer& answer : std::exchange(answers_, {}))
-    OnAnswer(answer, now);
+  std::map<PartitionId, Objects> pending;
+  for (const Answer& answer : std::exchange(answers_, {})) {
+    const auto [its, is_new] = pending.try_emplace(answer.partition);
+    if (is_new) its->second = pending_(answer.partition);
+    OnAnswer(answer, its->second, now);
+  }
   if (!queue_.empty() && now.steady >= next_turn_) Refill(now);
   while (CanRead()) ReadNext();
 }

@@ -11,7 +11,8 @@
 //                removed, and that event makes all replicas agree
 //
 // It also waits for what other nodes are known to have, and for a restore: a
-// history that is still arriving shows times that its end has extended.
+// history that is still arriving shows times that its end has extended. And it
+// waits for intents, whose deltas were built while the object was there.
 //
 // The clock is right if a majority of the partition's owners, this node among
 // them, agree to within `expiry_clock_agreement`. Otherwise nothing is removed,
@@ -36,6 +37,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -57,12 +59,17 @@ class Reaper final : public ShardPart {
   using Remove =
       std::function<void(RequestId, PartitionId, crdt::Operation, Now)>;
   using Backlog = std::function<crdt::EventSet(PartitionId)>;  // Sync::Backlog
+  using Objects = absl::StatusOr<std::set<crdt::ObjectId>>;
+  // ConditionalWrites::FindPendingObjects
+  using Pending = std::function<Objects(PartitionId)>;
 
-  Reaper(ShardCore& core, Ask ask, Remove remove, Backlog backlog)
+  Reaper(ShardCore& core, Ask ask, Remove remove, Backlog backlog,
+         Pending pending)
       : core_(core),
         ask_(std::move(ask)),
         remove_(std::move(remove)),
-        backlog_(std::move(backlog)) {}
+        backlog_(std::move(backlog)),
+        pending_(std::move(pending)) {}
 
   void OnReplies(const std::vector<ClientReply>& replies);
   void Round(Now now) override;
@@ -119,7 +126,7 @@ class Reaper final : public ShardPart {
   absl::Status AskIfDue(Partition& partition, const std::string& key,
                         std::shared_ptr<const crdt::EventSet> backlog, Now now);
   RequestId Open(Request request);
-  void OnAnswer(const Answer& answer, Now now);
+  void OnAnswer(const Answer& answer, const Objects& pending, Now now);
   // Until when what expires may be removed now; 0: nothing.
   uint64_t UntilMs(PartitionId partition, Now now) const;
 
@@ -127,6 +134,7 @@ class Reaper final : public ShardPart {
   const Ask ask_;
   const Remove remove_;
   const Backlog backlog_;
+  const Pending pending_;
   std::map<PartitionId, Pass> passes_;
   std::deque<PartitionId> queue_;  // running, and not being read
   // Asked about, or being removed.

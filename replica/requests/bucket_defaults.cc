@@ -138,6 +138,19 @@ RequestOptions DefaultsOf(const ShardCore& core, const std::string& bucket) {
   return options;
 }
 
+CommandOptions CommandDefaultsOf(const ShardCore& core,
+                                 const std::string& bucket,
+                                 PartitionId partition) {
+  const BucketProperties& database = PropertiesIn(core, bucket);
+  CommandOptions options{DefaultsOf(core, bucket)};
+  options.is_linearizable = database.quorums != Quorums::kSloppy &&
+                            (database.write == Level{} ||
+                             Wanted(core, partition, database.write) >
+                                 core.placement.Owners(partition).size() / 2);
+  if (options.is_linearizable) options.quorums = Quorums::kStrict;
+  return options;
+}
+
 absl::Status CheckValueSize(const BucketDefaults& buckets,
                             const crdt::Operation& operation) {
   const auto bucket = buckets.find(operation.object.bucket);

@@ -18,6 +18,15 @@ absl::Status ApplyBucketDefaults(const ShardCore& core, ClientRequest& request);
 
 // Of a request in `bucket` that says nothing: with quorums and a timeout.
 RequestOptions DefaultsOf(const ShardCore& core, const std::string& bucket);
+struct CommandOptions : RequestOptions {
+  // Whether the writes go through intents (conditions/intent_proposer.h).
+  bool is_linearizable = false;
+};
+// Of Redis commands in the database `bucket`. They are strict and linearizable,
+// unless it asks for sloppy quorums or for a W below a majority.
+CommandOptions CommandDefaultsOf(const ShardCore& core,
+                                 const std::string& bucket,
+                                 PartitionId partition);
 // Errors: ResourceExhausted, over the value_bytes_max of its bucket.
 absl::Status CheckValueSize(const BucketDefaults& buckets,
                             const crdt::Operation& operation);

@@ -21,7 +21,7 @@ absl::Status CheckRedisBuckets(const WriteRequest& write) {
   for (const crdt::Operation& operation : write.operations) {
     const crdt::ObjectId& object = operation.object;
     if (!IsRedisBucket(object.bucket)) continue;
-    // Commands would not wait for its intent.
+    // The commands of a sloppy database would not wait for its intent.
     if (write.IsConditional()) {
       return absl::InvalidArgumentError(absl::StrCat(
           "bucket ", object.bucket,

@@ -94,14 +94,17 @@ struct Shard::State {
         lost_tables(core, index_rebuild),
         reaper(core, std::bind_front(&State::AskWhenExpires, this),
                std::bind_front(&State::RemoveExpired, this),
-               std::bind_front(&Sync::Backlog, &sync)),
+               std::bind_front(&Sync::Backlog, &sync),
+               [this](PartitionId partition) {
+                 return conditions.FindPendingObjects(partition);
+               }),
         retirer(core),
         follows(core,
                 [this](NodeId peer, PartitionId partition) {
                   sync.PullFrom(peer, partition);
                 }),
         commands(core, writes, std::bind_front(&Sync::PullForRequest, &sync)),
-        conditions({core, commands.homes(), writes,
+        conditions({core, commands.homes(), writes, commands.runner(),
                     std::bind_front(&State::ApplyDecided, this)},
                    forwards, std::bind_front(&State::CatchUp, this)),
         abridger(core, [this](NodeId peer, PartitionId partition) {

@@ -259,7 +259,9 @@ TEST_CASE("Distance: a lease lasts from one command to the next") {
       const absl::Duration began = story.now();
       CHECK(story.Redis(remote, {"incr", "n"}) ==
             absl::StrCat(":", count, "\r\n"));
-      CHECK(story.now() - began < 3 * absl::Milliseconds(round_trip_ms));
+      // To the leaseholder, the intent and the write; a claim would be a
+      // fourth.
+      CHECK(story.now() - began < 4 * absl::Milliseconds(round_trip_ms));
     }
   }
 }

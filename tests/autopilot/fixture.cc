@@ -19,6 +19,7 @@ sim::Plan PlanOf(const World::Setup& setup) {
       static_cast<int64_t>(setup.partition_bytes);
   options.reported_transfer_rate = static_cast<int64_t>(setup.transfer_rate);
   options.gossip_period_us = static_cast<int64_t>(1e6 * setup.gossip_scale);
+  options.strict = 1;  // Redis has its defaults
   return {setup.seed, options, {}};
 }
 

@@ -17,7 +17,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "crdt/condition.h"
-#include "replica/conditions/intent.h"
+#include "replica/commands/intent.h"
 #include "replica/hash.h"
 #include "replica/maybe.h"
 #include "tests/edge/orders.h"

@@ -46,7 +46,7 @@ TEST_CASE("Behind: an owner that returns leaves the home to the others") {
           CHECK(story.now() - sent < absl::Milliseconds(100));
           story.RunFor(story.Between(0, 1500));
         }
-        CHECK(story.shard(0).stats().deltas_applied <= 1);
+        CHECK(story.shard(0).stats().deltas_applied <= 3);  // with two intents
       }
     }
   });
@@ -84,8 +84,7 @@ TEST_CASE("Behind: a claim that does not catch up is given up in time") {
 }
 
 TEST_CASE("Behind: a new owner confirms reads before it can adopt a fold") {
-  Story story(
-      {.nodes = 4, .owners = {{0, 1, 2}}, .strict = true, .folds = true});
+  Story story({.nodes = 4, .owners = {{0, 1, 2}}, .folds = true});
   const auto keep_reading = [&story] {
     for (int i = 0; i < 100; ++i) {
       story.RunFor(absl::Milliseconds(100));
@@ -102,14 +101,14 @@ TEST_CASE("Behind: a new owner confirms reads before it can adopt a fold") {
   keep_reading();
   story.shard(0).HandleFlags({true, true, replica::FeatureSet::All()});
   keep_reading();
-  REQUIRE(story.shard(1).stats().folded_intervals == 10);
+  REQUIRE(story.shard(1).stats().folded_intervals == 11);  // with INCR's writer
   story.Kill(1, /*power=*/false);
   keep_reading();
 }
 
 TEST_CASE("Behind: two that lack each other's writes find a home") {
   replica::RunSeeds("Behind: two*", 10, [](uint64_t seed) {
-    Story story({.seed = seed, .owners = {{0, 1, 2}}, .w = 1});
+    Story story({.seed = seed, .owners = {{0, 1, 2}}, .strict = false, .w = 1});
     story.Kill(2, /*power=*/false);
     story.SetCut(true);
     for (const size_t node : {0u, 1u}) {

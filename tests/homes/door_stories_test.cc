@@ -20,6 +20,8 @@ using sim::Sweeps;
 // The tags {b} and {a} are of the partitions 0 and 3, whose home is node 0.
 class Doors : public Story {
  public:
+  using Story::Story;
+
   std::shared_ptr<Connection> Connect(size_t node = 1) {
     return std::make_shared<Connection>(*this, node);
   }
@@ -264,7 +266,7 @@ TEST_CASE("Doors: WAIT counts the owners that have the writes") {
 }
 
 TEST_CASE("Doors: a busy home wins back an owner with a greater term") {
-  Doors doors;
+  Doors doors({.strict = false});
   size_t answered = 0;
   const std::function<void()> write = [&] {
     doors.Send(0, Story::Batch("incr {b}n"), [&](const auto& answers) {
@@ -294,7 +296,7 @@ TEST_CASE("Doors: a busy home wins back an owner with a greater term") {
 }
 
 TEST_CASE("Doors: a connection is told once that a home lacks its write") {
-  Doors doors;
+  Doors doors({.strict = false});
   const auto client = doors.Connect(2);
   client->Do("set {b} old");
   // Node 2 reaches the home through node 1, and hears of no write.

@@ -16,7 +16,7 @@ namespace {
 class Restarts : public Story {
  public:
   explicit Restarts(size_t nodes = 3)
-      : Story({.nodes = nodes, .owners = {{0, 1, 2}}, .strict = true}) {
+      : Story({.nodes = nodes, .owners = {{0, 1, 2}}}) {
     REQUIRE(Do(0, "set n old") == "+OK");
     Settle();
   }

@@ -44,6 +44,7 @@ std::shared_ptr<const Placement> PlacementWith(size_t nodes, uint64_t epoch,
 sim::Plan PlanOf(const World::Setup& setup) {
   sim::Plan plan{setup.seed, sim::LanOptions(), {}};
   plan.options.nodes = static_cast<int64_t>(setup.nodes);
+  plan.options.strict = setup.strict ? 1 : 0;
   return plan;
 }
 
@@ -66,7 +67,6 @@ replica::ShardOptions OptionsOf(const World::Setup& setup) {
     options.narrow_entries_max = 2;
     options.checkpoint_deltas = 8;  // only what has left the log is folded
   }
-  if (setup.strict) options.quorums_default = replica::Quorums::kStrict;
   return options;
 }
 

@@ -21,8 +21,8 @@ class World : public sim::ScriptedCluster {
     uint64_t seed = 1;
     size_t nodes = 3;
     Owners owners = {{0, 1, 2}, {1, 2, 0}, {2, 0, 1}, {0, 2, 1}};
-    bool strict = false;
-    uint32_t w = 0;  // 0: a quorum
+    bool strict = true;  // otherwise the database says that it is sloppy
+    uint32_t w = 0;      // 0: a quorum
     // Lists and sorted sets have rows and deep trees with a few members.
     bool small_trees = false;
     absl::Duration home_back_after = replica::ShardOptions().home_back_after;

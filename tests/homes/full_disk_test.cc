@@ -75,7 +75,7 @@ TEST_CASE("Full disk: a home that cannot catch up gives way") {
 }
 
 TEST_CASE("Full disk: a home that is only read keeps a term that is outbid") {
-  Story story;
+  Story story({.strict = false});
   REQUIRE(story.Do(0, "set {b} 1") == "+OK");
   story.RunFor(absl::Milliseconds(100));
   for (const size_t peer : {size_t{0}, size_t{1}}) story.Break(peer, 2);

@@ -11,7 +11,7 @@ namespace dovetail::homes {
 namespace {
 
 TEST_CASE("Leases: a successor waits until the last lease has ended") {
-  Story story({.owners = {{0, 1, 2}}, .strict = true});
+  Story story({.owners = {{0, 1, 2}}});
   REQUIRE(story.Do(0, "set n old") == "+OK");
   story.World::SetCut(0, 1, true);
   story.RunFor(absl::Seconds(5));
@@ -21,7 +21,7 @@ TEST_CASE("Leases: a successor waits until the last lease has ended") {
 }
 
 TEST_CASE("Leases: new owners need a majority of the previous owners") {
-  Story story({.nodes = 5, .owners = {{0, 1, 2, 3, 4}}, .strict = true});
+  Story story({.nodes = 5, .owners = {{0, 1, 2, 3, 4}}});
   REQUIRE(story.Do(0, "set n old") == "+OK");
   story.RunFor(absl::Seconds(3));
   for (const size_t previous : {0u, 1u, 2u}) {
@@ -36,7 +36,7 @@ TEST_CASE("Leases: new owners need a majority of the previous owners") {
 
 // Or two nodes could keep renewing their promises to each other.
 TEST_CASE("Leases: a node does not claim while it has promised another") {
-  Story story({.owners = {{0, 1, 2}}, .strict = true});
+  Story story({.owners = {{0, 1, 2}}});
   REQUIRE(story.Do(0, "incr n") == ":1");
   story.RunFor(absl::Milliseconds(10));
   story.Kill(0);
@@ -56,7 +56,7 @@ TEST_CASE("Leases: a node does not claim while it has promised another") {
 }
 
 TEST_CASE("Leases: after a power failure a node waits for its links") {
-  Story story({.owners = {{0, 1, 2}}});
+  Story story({.owners = {{0, 1, 2}}, .strict = false});
   REQUIRE(story.Do(0, "set n old") == "+OK");
   story.RunFor(absl::Seconds(3));
   story.Starve(1, true);

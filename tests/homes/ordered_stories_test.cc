@@ -158,7 +158,7 @@ std::string RunScript(Story& story, const std::string& script,
 }
 
 TEST_CASE("Redis: a script is one delta, and sees what it has written") {
-  Story story;
+  Story story({.strict = false});
   story.Do(0, "exists k");
   const uint64_t before = story.Deltas();
   CHECK(RunScript(story,

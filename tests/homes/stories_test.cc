@@ -60,7 +60,7 @@ TEST_CASE("Redis: what two sides of a cut have written comes together") {
   };
   for (const Row& row : rows) {
     CAPTURE(std::string(row.first));
-    Story story({.w = 1});
+    Story story({.strict = false, .w = 1});
     story.Do(0, row.before);
     story.SetCut(true);
     CHECK_FALSE(redis::IsError(story.Do(0, row.first)));
@@ -71,8 +71,8 @@ TEST_CASE("Redis: what two sides of a cut have written comes together") {
   }
 }
 
-TEST_CASE("Redis: a side with fewer nodes than W reads, and does not write") {
-  Story story;
+TEST_CASE("Redis: a sloppy side with fewer nodes than W only reads") {
+  Story story({.strict = false});
   CHECK(story.Do(0, "incr n") == ":1");
   story.SetCut(true);
   CHECK(absl::StartsWith(story.Do(0, "incr n"), "-NOREPLICAS"));
@@ -81,8 +81,8 @@ TEST_CASE("Redis: a side with fewer nodes than W reads, and does not write") {
   CHECK(story.Do(0, "incr n") == ":2");
 }
 
-TEST_CASE("Redis: with strict quorums the smaller side is refused") {
-  Story story({.strict = true, .w = 1});
+TEST_CASE("Redis: by default the smaller side is refused") {
+  Story story;
   CHECK(story.Do(0, "incr n") == ":1");
   story.SetCut(true);
   CHECK(absl::StartsWith(story.Do(0, "incr n"), "-NOREPLICAS a majority"));
@@ -125,7 +125,7 @@ TEST_CASE("Redis: a time that is over does not end what comes after it") {
 }
 
 TEST_CASE("Redis: a transaction sees itself, and is one delta") {
-  Story story;
+  Story story({.strict = false});
   story.Fill("{t}s", 200);
   story.RunFor(absl::Seconds(1));
   const uint64_t before = story.Deltas();
@@ -237,7 +237,7 @@ TEST_CASE("Redis: a lost disk gets back what is placed by slot") {
 // Nodes 3 and 4 have been owners, and so do not doubt what they have.
 std::string ReadAtNewOwnersThatAreCutOff(absl::string_view planted_bug) {
   const hooks::Run run(1, /*buggify=*/false, std::string(planted_bug));
-  Story story({.nodes = 5, .owners = {{1, 3, 4}}, .strict = true});
+  Story story({.nodes = 5, .owners = {{1, 3, 4}}});
   REQUIRE(story.Do(1, "set k old") == "+OK");
   story.ChangeRing({{0, 1, 2}});
   story.RunFor(absl::Seconds(30));

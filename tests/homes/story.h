@@ -12,6 +12,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
+#include "replica/commands/intent.h"
 #include "src/redis/resp/resp.h"
 #include "tests/homes/fixture.h"
 
@@ -74,10 +75,16 @@ class Story : public World {
     RunFor(absl::Seconds(4));
   }
   uint64_t Deltas() { return shard(1).stats().deltas_applied; }
+  // Without the intent records.
   size_t Rows() {
     size_t rows = 0;
-    for (uint16_t p = 0; p < 4; ++p) {
-      rows += shard(0).DumpRows(replica::PartitionId{p})->size();
+    for (uint32_t i = 0; i < partitions(); ++i) {
+      const auto p = static_cast<uint16_t>(i);
+      const std::string record = crdt::ToString(
+          replica::IntentObjectOf(replica::PartitionId{p}, partitions()));
+      for (const std::string& row :
+           shard(0).DumpRows(replica::PartitionId{p}).value())
+        rows += row.starts_with(record) ? 0 : 1;
     }
     return rows;
   }

@@ -26,6 +26,10 @@ process_test("redis: dear commands and requests keep nobody else waiting"
              stall_test.py FULL TIMED)
 process_test("redis: no number is given twice while nodes die, pause and stop"
              failover_test.py)
+process_test("redis: commands are linearizable under kills, pauses and partitions"
+             linearizable_test.py)
+process_test("redis: commands are linearizable under many faults"
+             linearizable_test.py FULL --faults 15)
 process_test("redis: a leaseholder on a full disk gives way"
              full_home_test.py)
 process_test("redis: large lists and sorted sets, blocked clients and subscribers"

@@ -31,8 +31,8 @@ class Client:
     """
 
     def __init__(self, port: int, identity: Optional[str] = None,
-                 shows: bool = True) -> None:
-        self.socket = socket.create_connection(("127.0.0.1", port), SECONDS_MAX)
+                 shows: bool = True, host: str = "127.0.0.1") -> None:
+        self.socket = socket.create_connection((host, port), SECONDS_MAX)
         self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         if identity:
             context = ssl.create_default_context(cafile=identity)

@@ -85,6 +85,8 @@ add_library(dovetail_simulator STATIC
   workloads/queries.cc
   workloads/query_model.cc
   workloads/queues.cc
+  workloads/redis_histories.cc
+  workloads/redis_history.cc
   workloads/redis_judge.cc
   workloads/schemas.cc
   workloads/stock_history.cc
@@ -132,7 +134,8 @@ dovetail_test(sim_tests
   SOURCES
     campaign/campaign_test.cc
     world/network_test.cc
-    drawing/plan_test.cc workloads/stock_history_test.cc
+    drawing/plan_test.cc workloads/redis_history_test.cc
+    workloads/stock_history_test.cc
     campaign/shrink_test.cc
     stream_test.cc
   LIBRARIES dovetail_simulator)

@@ -41,6 +41,8 @@ const char* DescriptionOf(Guarantee guarantee) {
       return "Redis writes are kept";
     case Guarantee::kRedisOrder:
       return "Redis commands act as on one server";
+    case Guarantee::kRedisHistories:
+      return "Redis commands are linearizable";
     case Guarantee::kPromises:
       return "default settings act as one store";
   }

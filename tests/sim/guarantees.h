@@ -32,6 +32,7 @@ enum class Guarantee : uint8_t {
   kTtls,
   kRedisWrites,
   kRedisOrder,
+  kRedisHistories,
   kPromises,
 };
 

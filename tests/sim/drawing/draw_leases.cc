@@ -150,6 +150,7 @@ void DrawLeaseOptions(Plan& plan) {
     options.loss_permille = options.duplicate_permille = options.late_permille =
         chance.Between(0, 60);
   DrawRedisWorkloads(chance, options);
+  if (Stream(plan.seed, "redis histories").Half()) options.redis_histories = 2;
   if (options.redis_queues != 0) options.inline_leaves_max = 2;
   if (chance.OneIn(5)) {
     options.short_writers = options.fold_writers_min = 1;
@@ -193,7 +194,7 @@ void DrawConditions(Plan& plan) {
   const bool alone = !chance.OneIn(4);
   if (alone) {
     options.redis = options.redis_commands = options.redis_queues =
-        options.redis_connections = 0;
+        options.redis_connections = options.redis_histories = 0;
     options.drift_ppm = chance.Half() ? chance.LogBetween(1, 300'000) : 0;
   }
   LeaseFaults(plan).Run();
@@ -240,6 +241,8 @@ void DrawWorkloads(Plan& plan) {
   if (options.redis == 0) return;
   if (chance.OneIn(options.votes != 0 ? 2 : 4))
     DrawRedisWorkloads(chance, options);
+  if (Stream(plan.seed, "redis histories").OneIn(4))
+    options.redis_histories = has_right_clocks ? 2 : 1;
   const bool loses_power = has([](const PlanEvent& it) {
     return it.kind == EventKind::kFailSync ||
            ((it.kind == EventKind::kCrash ||

@@ -198,6 +198,7 @@ constexpr OptionField kOptionFields[] = {
     {"redis_commands", &O::redis_commands},
     {"redis_queues", &O::redis_queues},
     {"redis_connections", &O::redis_connections},
+    {"redis_histories", &O::redis_histories},
     {"documents", &O::documents},
     {"queries", &O::queries},
     {"schemas", &O::schemas},

@@ -161,6 +161,7 @@ struct PlanOptions {
   int64_t redis_commands = 0;
   int64_t redis_queues = 0;
   int64_t redis_connections = 0;
+  int64_t redis_histories = 0;  // 2: also with TTLs that pass
   int64_t short_writers = 0;
   int64_t offline_writes = 0;
   int64_t documents = 0;  // 2: also with TTLs

@@ -10,7 +10,7 @@
 #include "absl/strings/str_cat.h"
 #include "crdt/condition.h"
 #include "crdt/hooks.h"
-#include "replica/conditions/intent.h"
+#include "replica/commands/intent.h"
 #include "replica/hash.h"
 #include "replica/maybe.h"
 #include "tests/sim/workloads/stock_history.h"

@@ -133,12 +133,12 @@ class TtlWorkload final : public Workload {
   }
   void SpreadDefaultTtl() {
     if (!HasDefaultTtl()) return;
-    auto buckets = std::make_shared<replica::BucketDefaults>();
-    (*buckets)[DefaultBucket()].ttl_ms = static_cast<uint64_t>(default_ttl_);
+    replica::BucketDefaults buckets;
+    buckets[DefaultBucket()].ttl_ms = static_cast<uint64_t>(default_ttl_);
     for (size_t node = 0; node < world_.size(); ++node) {
       if (!world_.runs(node)) continue;
       for (Lane& lane : world_.node(node).process->lanes)
-        lane.shard->HandleBuckets(buckets);
+        world_.sim().UpdateBuckets(lane, buckets);
     }
     edges_[0].mirror().cluster().default_ttls[DefaultBucket()] =
         static_cast<uint64_t>(default_ttl_);
@@ -315,7 +315,7 @@ class TtlWorkload final : public Workload {
       batch.commands.push_back(
           {"pexpireat", key, absl::StrCat(*request.expires)});
     }
-    request.strict = options().strict != 0;
+    request.strict = world_.sim().has_strict_redis();
     const size_t count = batch.commands.size();
     world_.Send(
         node, std::move(batch),

@@ -15,6 +15,7 @@
 #include "tests/sim/workloads/promises.h"
 #include "tests/sim/workloads/queries.h"
 #include "tests/sim/workloads/queues.h"
+#include "tests/sim/workloads/redis_histories.h"
 #include "tests/sim/workloads/schemas.h"
 #include "tests/sim/workloads/strict_reads.h"
 #include "tests/sim/workloads/ttls.h"
@@ -42,7 +43,7 @@ Excuse ExcuseForLossWithEdges(const Driver& world) {
 
 Excuse ExcuseForDisorder(const Driver& world) {
   const PlanOptions& options = world.sim().options();
-  if (options.strict == 0 && options.single_faults == 0)
+  if (!world.sim().has_strict_redis() && options.single_faults == 0)
     return "quorums are sloppy, and faults overlap";
   if (world.sim().history().unsafe_rings() > 0) return "a ring was forced";
   return ExcuseForLoss(world);
@@ -56,7 +57,7 @@ Excuse ExcuseForConditions(const Driver& world, const std::string& bucket,
   if (ExcuseForLoss(world).empty()) return {};
   if (history.undetected_loss()) return "a disk lost data undetected";
   const replica::PartitionId partition =
-      replica::PartitionOf(bucket, key, world.partitions());
+      replica::PartitionOf(bucket, key, world.partitions(), /*by_slot=*/true);
   return history.HasLostMajority(partition, sim.placement().Owners(partition))
              ? "most owners lost power or their disks"
              : "";
@@ -82,6 +83,8 @@ Workloads::Workloads(Driver& world) : world_(world) {
     Add(std::make_unique<Queues>(world), kRedisWrites);
   if (options.redis_connections != 0)
     Add(NewConnectionWorkload(world), kRedisWrites);
+  if (options.redis_histories != 0)
+    Add(NewRedisHistoryWorkload(world), kRedisHistories);
   if (options.offline_writes != 0)
     Add(NewOfflineWorkload(world), kOfflineWrites);
   if (options.documents != 0) Add(NewDocumentWorkload(world), kDocumentEdits);

@@ -154,7 +154,7 @@ absl::Status SimCluster::Open(uint32_t id) {
                     done);
         });
     UpdateFlags(lane);
-    if (plan_.options.schemas != 0) UpdateBuckets(lane, {});
+    UpdateBuckets(lane, {});
     lane.shard->SetRestoring(history_.restoring());
     DOVETAIL_RETURN_IF_ERROR(lane.shard->Open(NowAt(node)));
     process.lanes.push_back(std::move(lane));

@@ -119,6 +119,12 @@ class SimCluster {
 
   const PlanOptions& options() const { return plan_.options; }
   const replica::ShardOptions& shard_options() const { return shard_options_; }
+  // Whether database 0 has its default settings. Otherwise it is sloppy.
+  bool has_strict_redis() const {
+    return options().strict != 0 || options().redis_histories != 0;
+  }
+  // Adds the buckets that the plan's options need.
+  void UpdateBuckets(Lane& lane, replica::BucketDefaults buckets) const;
   History& history() { return history_; }
   // Requires: the node runs, and the plan has a ring.
   SimControl& control(uint32_t node) const {
@@ -278,7 +284,6 @@ class SimCluster {
   }
   void UpdateFlags(Lane& lane);
   void UpdateRowFormat();
-  void UpdateBuckets(Lane& lane, replica::BucketDefaults buckets) const;
   // A node learns the features before its shards hear of a peer.
   // `done` is an input once the disk has taken its time.
   void AfterDisk(uint32_t node, uint32_t lane, int64_t us, Input done);

@@ -4,6 +4,7 @@
 #include <memory>
 #include <utility>
 
+#include "replica/hash.h"
 #include "tests/sim/workloads/schemas.h"
 #include "tests/sim/world/sim_cluster.h"
 
@@ -36,6 +37,8 @@ void SimCluster::UpdateBuckets(Lane& lane,
   lane.bucket =
       its == buckets.end() ? replica::BucketProperties() : its->second;
   if (plan_.options.schemas != 0) AddWorkloadSchema(buckets);
+  if (!has_strict_redis())
+    buckets[replica::RedisBucket(0)].quorums = replica::Quorums::kSloppy;
   lane.shard->HandleBuckets(
       std::make_shared<const replica::BucketDefaults>(std::move(buckets)));
 }

@@ -4,12 +4,13 @@
 //
 //   intent = version, epoch:varint, term, sequence:varint, events,
 //            count:varint, delta:bytes...
-#ifndef DOVETAIL_REPLICA_CONDITIONS_INTENT_H_
-#define DOVETAIL_REPLICA_CONDITIONS_INTENT_H_
+#ifndef DOVETAIL_REPLICA_COMMANDS_INTENT_H_
+#define DOVETAIL_REPLICA_COMMANDS_INTENT_H_
 
 #include <compare>
 #include <cstddef>
 #include <cstdint>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -19,6 +20,7 @@
 #include "crdt/state_view.h"
 #include "replica/commands/command_message.h"
 #include "replica/ids.h"
+#include "replica/partition/coverage.h"
 
 namespace dovetail::replica {
 
@@ -55,11 +57,17 @@ crdt::ObjectId IntentObjectOf(PartitionId partition, uint32_t partitions);
 // The concurrent values, by ascending ballot.
 absl::StatusOr<std::vector<StoredIntent>> ReadIntents(
     crdt::StateView& state, const crdt::ObjectId& object);
+// The objects of those deltas that `applied` lacks.
+absl::StatusOr<std::set<crdt::ObjectId>> PendingObjects(
+    const std::vector<StoredIntent>& stored, const Coverage& applied);
 // `replaced` must ascend.
 crdt::Operation WriteOfIntent(const crdt::ObjectId& object,
                               const Intent& intent,
                               std::vector<crdt::Dot> replaced);
 
+// For a write whose intent has failed with `why`.
+absl::Status IntentError(const absl::Status& why, bool may_take_effect);
+
 }  // namespace dovetail::replica
 
-#endif  // DOVETAIL_REPLICA_CONDITIONS_INTENT_H_
+#endif  // DOVETAIL_REPLICA_COMMANDS_INTENT_H_

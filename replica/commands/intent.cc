@@ -1,14 +1,17 @@
-#include "replica/conditions/intent.h"
+#include "replica/commands/intent.h"
 
 #include <algorithm>
 #include <utility>
 #include <variant>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/strip.h"
 #include "crdt/check.h"
 #include "crdt/codec.h"
+#include "crdt/delta.h"
 #include "crdt/limits.h"
 #include "replica/hash.h"
+#include "replica/maybe.h"
 
 namespace dovetail::replica {
 
@@ -65,6 +68,21 @@ absl::StatusOr<std::vector<StoredIntent>> ReadIntents(
   return stored;
 }
 
+absl::StatusOr<std::set<crdt::ObjectId>> PendingObjects(
+    const std::vector<StoredIntent>& stored, const Coverage& applied) {
+  std::set<crdt::ObjectId> objects;
+  for (const StoredIntent& one : stored) {
+    for (const std::string& encoded : one.intent.deltas) {
+      DOVETAIL_ASSIGN_OR_RETURN(const crdt::Delta delta,
+                                crdt::Delta::Decode(encoded));
+      if (applied.Covers(delta.events)) continue;
+      for (const crdt::DeltaLeaf& leaf : delta.leaves)
+        objects.insert(leaf.object);
+    }
+  }
+  return objects;
+}
+
 crdt::Operation WriteOfIntent(const crdt::ObjectId& object,
                               const Intent& intent,
                               std::vector<crdt::Dot> replaced) {
@@ -75,6 +93,16 @@ crdt::Operation WriteOfIntent(const crdt::ObjectId& object,
   write.observed = {object, {}, {}};
   if (!replaced.empty()) write.observed->leaves[{}].dots = std::move(replaced);
   return write;
+}
+
+absl::Status IntentError(const absl::Status& why, bool may_take_effect) {
+  absl::string_view cause = why.message();
+  absl::ConsumeSuffix(&cause, "; nothing was written");
+  const absl::Status error(
+      why.code(),
+      absl::StrCat(cause, may_take_effect ? "; the write may still take effect"
+                                          : "; nothing was written"));
+  return may_take_effect ? MarkMaybe(error) : error;
 }
 
 }  // namespace dovetail::replica
