@@ -24,6 +24,7 @@ import promises  # noqa: E402
 PORT = 6379  # each node has its own network namespace
 CALLS_PER_KEY = 16
 FAR_AHEAD = 1 << 33
+WITHOUT_EFFECT = (b"-NOREPLICAS", b"-LOADING", b"-TRYAGAIN", b"*-1")
 FAULT_SECONDS = 5  # long enough for the others to give a node up
 
 
@@ -84,7 +85,7 @@ class Racer(threading.Thread):
         text = reply[-1] if words[0] == "cas" else b"".join(reply)
         if text.startswith(b"-ERR maybe"):
             self.race.calls[key].append(call)
-        elif not text.startswith((b"-NOREPLICAS", b"-LOADING", b"*-1")):
+        elif not text.startswith(WITHOUT_EFFECT):
             self.race.calls[key].append(
                 call._replace(reply=text, ended=time.monotonic()))
             self.answered += 1
