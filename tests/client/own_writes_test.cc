@@ -10,6 +10,7 @@
 #include <variant>
 
 #include "absl/strings/str_cat.h"
+#include "replica/requests/redis_buckets.h"
 #include "tests/client/submitting.h"
 
 namespace dovetail::internal::own_writes {
@@ -80,6 +81,28 @@ bool RequiresFirstWrite(const Pending& pending) {
       [](const auto& request) { return request.session; }, pending.operation);
   return session && session->events.Contains({kActor, 1}) &&
          pending.coordinator == kCoordinator;
+}
+
+TEST_CASE(
+    "Own writes: a sloppy one does not fail later requests on Redis data") {
+  const auto in_database = [](Operation operation) {
+    std::get<replica::WriteRequest>(operation).operations[0].object.bucket =
+        "redis:0";
+    Pending pending;
+    pending.operation = std::move(operation);
+    return pending;
+  };
+  OwnWrites own;
+  Pending first = in_database(AddOne("k"));
+  replica::WriteReply reply;
+  reply.receipt = ReceiptOf(/*is_sloppy=*/true);
+  reply.events = {kActor, 1, 1};
+  Result result = std::move(reply);
+  REQUIRE_FALSE(own.OnResult(first, result, 1, {}));
+  Pending second = in_database(AddOne("k"));
+  own.Prepare(second, {});
+  CHECK(replica::CheckRedisBuckets(std::get<replica::WriteRequest>(
+            second.operation)) == absl::OkStatus());
 }
 
 TEST_CASE("Own writes: a read names them if it or the write was sloppy") {

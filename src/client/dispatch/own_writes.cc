@@ -111,6 +111,8 @@ OwnWrites::Runs OwnWrites::RunsOf(const Operation& operation) const {
 
 bool OwnWrites::Require(Pending& pending, OwnWritesToken which,
                         absl::Duration now) const {
+  // Nodes refuse session tokens there.
+  if (replica::IsRedisBucket(OrdinaryTarget(pending)->bucket)) return false;
   const bool only_stores = OnlyStoresValues(pending.operation);
   const replica::PartitionId partition = KeyOf(*OrdinaryTarget(pending)).first;
   std::optional<replica::SessionToken>& session =
