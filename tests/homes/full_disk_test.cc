@@ -109,5 +109,17 @@ TEST_CASE("Full disk: a leaseholder below its reserve gives way, or deletes") {
   }
 }
 
+TEST_CASE("Full disk: a write that no majority can store is refused at once") {
+  Story story;
+  REQUIRE(story.Do(0, "set {b} 1") == "+OK");
+  for (const size_t peer : {1U, 2U}) {
+    story.node(peer).disk_short_until_us = sim::kNever;
+    story.node(peer).admitted_while_short = replica::SpaceUse::kRepair;
+  }
+  CHECK(absl::StartsWith(story.Do(0, "set {b} 2"), "-OOM"));
+  CHECK(story.Do(0, kRead) == "$1 1");
+  CHECK(story.Do(0, "del {b}") == ":1");
+}
+
 }  // namespace
 }  // namespace dovetail::homes

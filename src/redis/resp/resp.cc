@@ -34,6 +34,7 @@ absl::string_view WordFor(const absl::Status& status) {
   const bool of_disk =
       absl::IsResourceExhausted(status) &&
       (absl::StartsWith(status.message(), "the write could not be committed") ||
+       absl::StrContains(status.message(), " but the disk is full on ") ||
        absl::StrContains(status.message(), " exceeds its quota of "));
   return of_disk ? "OOM" : "ERR";
 }
