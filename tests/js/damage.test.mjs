@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import * as fs from "node:fs";
 import { join } from "node:path";
+import process from "node:process";
 import { after, test } from "node:test";
 
 import * as inNode from "dovetail";
@@ -94,6 +95,11 @@ const BROWSER_FAULTS = {
     ),
   ],
 };
+
+// On SQLite, large values are in the database itself.
+if (process.env.CHROMIUM_FEATURES?.includes("IdbSqliteBackingStore")) {
+  delete BROWSER_FAULTS["a lost file"];
+}
 
 for (const [fault, [expected, cause]] of Object.entries(BROWSER_FAULTS)) {
   test(`a browser's edge with ${fault} can be deleted`, async (t) => {
