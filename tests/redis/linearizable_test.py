@@ -25,7 +25,7 @@ PORT = 6379  # each node has its own network namespace
 CALLS_PER_KEY = 16
 FAR_AHEAD = 1 << 33
 WITHOUT_EFFECT = (b"-NOREPLICAS", b"-LOADING", b"-TRYAGAIN", b"*-1")
-FAULT_SECONDS = 5  # long enough for the others to give a node up
+KEYS_PER_FAULT = 60  # after the nodes have noticed it
 
 
 class Race:
@@ -106,23 +106,31 @@ def await_answers(racers):
                            f"node {racer.node.name} to serve its clients")
 
 
-def harm(stage, kind):
+def harm(stage, race, kind):
     node, other = random.sample(stage.nodes, 2)
     print(f"  {kind}: {node.name}", flush=True)
+
+    def without(*nodes):
+        return [one for one in stage.nodes if one not in nodes]
+
+    def race_on(*sides):
+        stage.await_sides(*sides)
+        wanted = len(race.calls) + KEYS_PER_FAULT
+        harness.wait_until(lambda: len(race.calls) >= wanted,
+                           "the clients to go on during the fault")
+
     if kind == "kill":
         node.process.kill()
         node.process.wait()
-        time.sleep(1)
+        race_on(without(node))
         stage.cluster.launch(node)
         stage.cluster.wait_ready(node)
     elif kind == "pause":
         with stage.stalled(node):
-            time.sleep(FAULT_SECONDS)
+            race_on(without(node))
     else:
         with stage.cut_off(node, other):
-            stage.await_sides([node, other],
-                              list(set(stage.nodes) - {node, other}))
-            time.sleep(FAULT_SECONDS)
+            race_on([node, other], without(node, other))
     stage.await_sides(stage.nodes)
 
 
@@ -136,7 +144,7 @@ def under_faults(stage):
     await_answers(racers)
     kinds = itertools.cycle(["partition", "kill", "pause"])
     for kind in itertools.islice(kinds, stage.options.faults):
-        harm(stage, kind)
+        harm(stage, race, kind)
         await_answers(racers)
     race.stop.set()
     for racer in racers:
